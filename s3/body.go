@@ -12,6 +12,7 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/s3/multimd5"
 )
 
 const (
@@ -88,7 +89,8 @@ func (s *Service) store(ctx context.Context, t target, u upload) (stored, error)
 		return stored{}, s.blobError(ctx, t, "admit", err)
 	}
 	defer release()
-	in := &hashingReader{upload: u, ctx: ctx, md5: md5.New()}
+	in := &hashingReader{upload: u, ctx: ctx, md5: s.md5.Begin()}
+	defer in.md5.Close()
 	if u.computes() {
 		in.extra = u.sum.new()
 	}
@@ -100,7 +102,7 @@ func (s *Service) store(ctx context.Context, t target, u upload) (stored, error)
 	if err != nil {
 		return stored{}, s.blobError(ctx, t, "write", err)
 	}
-	out := stored{blob: &ref, owed: owed, size: in.read, md5: u.crypt.tag(in.md5.Sum(nil))}
+	out := stored{blob: &ref, owed: owed, size: in.read, md5: u.crypt.tag(in.md5.Sum())}
 	out.sum, out.sent = in.sums()
 	if in.err == nil {
 		s.discard(ctx, t, out)
@@ -162,8 +164,8 @@ func (s *Service) discard(ctx context.Context, t target, blob stored) {
 // verified itself only there. It returns io.EOF together with the last bytes, or a *protocol.Error.
 type hashingReader struct {
 	upload
-	ctx   context.Context //nolint:containedctx // context of the request that the body belongs to
-	md5   hash.Hash       // nil if the caller computes it
+	ctx   context.Context  //nolint:containedctx // context of the request that the body belongs to
+	md5   *multimd5.Digest // nil if the caller computes it
 	extra hash.Hash
 	read  int64
 	err   error
@@ -232,7 +234,7 @@ func (r *hashingReader) end() error {
 
 func (r *hashingReader) verify() error {
 	if r.md5 != nil && r.wantMD5 != nil {
-		if sum := r.md5.Sum(nil); !bytes.Equal(sum, r.wantMD5) {
+		if sum := r.md5.Sum(); !bytes.Equal(sum, r.wantMD5) {
 			return r.badMD5(sum)
 		}
 	}

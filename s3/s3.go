@@ -22,6 +22,7 @@ import (
 	"hive/awsd/s3api"
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/s3/multimd5"
 )
 
 // Group is a Raft group's replicated state machine, as raftnode runs it.
@@ -70,6 +71,7 @@ type Service struct {
 	cfg     Config
 	steps   operation.Steps // of decisions in the control group
 	buffers sync.Pool       // of *[smallBody]byte
+	md5     *multimd5.Hasher
 	parsed  parsed
 	rules   sync.Map // parsedRules by fsm.BucketName
 
@@ -86,7 +88,7 @@ func New(cfg Config) *Service {
 		cfg.Index[i] = operation.InTime(g, late)
 	}
 	steps := operation.Steps{Group: cfg.Control, Service: service, Refusal: func(err error) error { return err }}
-	return &Service{cfg: cfg, steps: steps, watched: watched, buffers: sync.Pool{New: func() any { return new([smallBody]byte) }}}
+	return &Service{cfg: cfg, steps: steps, watched: watched, md5: multimd5.New(), buffers: sync.Pool{New: func() any { return new([smallBody]byte) }}}
 }
 
 // target identifies an object and its index group.

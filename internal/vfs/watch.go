@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"hive/internal/stack"
 )
 
 // ErrHangs means that the disk does not respond: no operation on it has finished for a while.
@@ -91,7 +93,10 @@ func (w *Watch) Do(ctx context.Context, change bool, fn func() error) error {
 // closing files at exit.
 func (w *Watch) Wait(ctx context.Context, change bool, fn func() error) error {
 	done := make(chan error, 1)
-	go func() { done <- fn() }()
+	go func() {
+		stack.Reserve()
+		done <- fn()
+	}()
 	timer := time.NewTimer(w.limit)
 	defer timer.Stop()
 	for {

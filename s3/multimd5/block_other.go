@@ -1,0 +1,6 @@
+//go:build !amd64
+
+package multimd5
+
+// kernels returns none: each message is hashed by itself.
+func kernels() []kernel { return nil }
