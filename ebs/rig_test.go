@@ -307,6 +307,10 @@ func (p rigPeers) Put(ctx context.Context, node fsm.NodeID, put *shard.Put) erro
 	return p.now().Put(ctx, node, put)
 }
 
+func (p rigPeers) PutAll(ctx context.Context, node fsm.NodeID, all []*shard.Put) error {
+	return p.now().PutAll(ctx, node, all)
+}
+
 func (p rigPeers) Get(ctx context.Context, node fsm.NodeID, g shard.Get) (shard.Pieces, error) {
 	return p.now().Get(ctx, node, g)
 }

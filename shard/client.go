@@ -151,6 +151,19 @@ func (c HTTPPeers) Put(ctx context.Context, node fsm.NodeID, p *Put) error {
 	return err
 }
 
+func (c HTTPPeers) PutAll(ctx context.Context, node fsm.NodeID, all []*Put) error {
+	size := 0
+	for _, p := range all {
+		size += p.span()
+	}
+	body := make([]byte, 0, size)
+	for _, p := range all {
+		body = append(append(body, putHead(p)...), p.payload()...)
+	}
+	_, err := c.ask(ctx, node, "/shard/puts/"+strconv.Itoa(len(all)), bytesBody(body))
+	return err
+}
+
 func (c HTTPPeers) Get(ctx context.Context, node fsm.NodeID, g Get) (Pieces, error) {
 	path := "/shard/get/" + g.Blob.String() + "/" + strconv.Itoa(int(g.Shard)) + "/" +
 		strconv.FormatInt(g.From, 10) + "/" + strconv.FormatInt(g.To, 10)

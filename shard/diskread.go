@@ -19,6 +19,8 @@ type diskPieces struct {
 	current uint32 // record whose header and table of checksums are in table
 	table   []byte
 	loaded  bool
+	whole   bool   // the last piece was a whole block,
+	sum     uint32 // and this is its checksum
 }
 
 // open starts to read bytes from..to of a shard. It returns ErrNotFound if this node does not have all of them, and
@@ -98,14 +100,22 @@ func (r *diskPieces) block(buf []byte, seq uint32, p place) ([]byte, error) {
 	if err := s.readFull(block, int64(p.off)+int64(head.payloadAt()+i*blockSize)); err != nil {
 		return nil, err
 	}
-	if checksum(block) != blockSum(r.table, i) {
+	if r.sum = blockSum(r.table, i); checksum(block) != r.sum {
 		return nil, fmt.Errorf("block %d of the record at %d of segment %d: %w", i, p.off, s.number, ErrCorrupt)
 	}
 	skip := int(at) - i*blockSize
 	block = block[skip:min(n, skip+int(r.end-r.pos))]
-	r.pos += int64(len(block))
+	r.pos, r.whole = r.pos+int64(len(block)), len(block) == n
 	r.d.counts.read.add(0, int64(len(block)))
 	return block, nil
+}
+
+// sumOf returns the checksum of the piece that Next has just returned.
+func (r *diskPieces) sumOf(piece []byte) uint32 {
+	if r.whole {
+		return r.sum
+	}
+	return checksum(piece)
 }
 
 // load reads the header and the table of checksums of a record.

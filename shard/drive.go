@@ -43,36 +43,44 @@ func (d *drive) refuses() error {
 	return d.watch.Err(true)
 }
 
-// store stores a record on a disk that does not refuse it. It retains the record's buffer if the disk does not finish in time.
-func (d *drive) store(ctx context.Context, p *Put) error {
+// store stores records on a disk that does not refuse them. It retains their buffers if the disk does not finish in time.
+func (d *drive) store(ctx context.Context, all ...*Put) error {
 	d.busy.Add(1)
-	p.buf.retain()
+	for _, p := range all {
+		p.buf.retain()
+	}
 	return d.watch.Wait(ctx, true, func() error {
 		defer d.busy.Add(-1)
-		defer p.buf.release()
-		return d.accept(p)
+		for _, p := range all {
+			defer p.buf.release()
+		}
+		return d.accept(all)
 	})
 }
 
-// accept appends a record. For the last record of a shard it also syncs, after checking that the earlier records exist: a power failure
+// accept appends records. If one is the last of its shard it also syncs, after checking that the earlier records exist: a power failure
 // may have lost them.
-func (d *drive) accept(p *Put) error {
-	if err := d.buried.check(p.id); err != nil {
-		return err
+func (d *drive) accept(all []*Put) (err error) {
+	var m mark // of the last record: a segment is synced before the next one begins
+	final := false
+	for _, p := range all {
+		if err := d.buried.check(p.id); err != nil {
+			return err
+		}
+		if m, err = d.put(p); err != nil {
+			return err
+		}
+		d.room.Add(-int64(p.span()))
+		if err := d.exhume(p); err != nil { // it was deleted meanwhile, perhaps before put was done
+			return err
+		}
+		if p.final && p.seq > 0 && !d.complete(p.id, p.shard, p.seq) {
+			return fmt.Errorf("shard %d of %v has gaps: %w", p.shard, p.id, ErrNotFound)
+		}
+		final = final || p.final
 	}
-	m, err := d.put(p)
-	if err != nil {
-		return err
-	}
-	d.room.Add(-int64(p.span()))
-	if err := d.exhume(p); err != nil { // it was deleted meanwhile, perhaps before put was done
-		return err
-	}
-	if !p.final {
+	if !final {
 		return d.bound(m)
-	}
-	if p.seq > 0 && !d.complete(p.id, p.shard, p.seq) {
-		return fmt.Errorf("shard %d of %v has gaps: %w", p.shard, p.id, ErrNotFound)
 	}
 	return d.sync(m)
 }

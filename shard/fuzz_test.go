@@ -149,6 +149,9 @@ func plant(t testing.TB, fs vfs.FS, name string, content []byte) {
 func FuzzHandler(f *testing.F) {
 	p := makeRecord(&pools{}, testID(1), 1, 0, true, 100)
 	f.Add("put", slices.Concat(putHead(p), p.payload()))
+	f.Add("puts/2", slices.Concat(putHead(p), p.payload(), putHead(p), p.payload()))
+	f.Add("puts/2", slices.Concat(putHead(p), p.payload()))
+	f.Add("puts/1000000000", []byte{})
 	f.Add("delete", encodeDeletions([]Deletion{{Ref: Ref{ID: testID(1), K: 2, M: 1, Size: 100}, Shard: WholeBlob}}))
 	f.Add("held", encodeIDs([]ID{testID(1), testID(2)}))
 	f.Add("mend", encodeDeletions([]Deletion{{Ref: Ref{ID: testID(1), K: 2, M: 1, Size: 100}}}))
@@ -192,7 +195,7 @@ func FuzzClient(f *testing.F) {
 	var answer bytes.Buffer
 	buf := (&pools{}).get(100)
 	copy(buf.payload(100), random(1, 100))
-	if err := sendPiece(&answer, buf, buf.b[recordRoom:recordRoom+100]); err != nil {
+	if err := sendPiece(&answer, buf, buf.b[recordRoom:recordRoom+100], checksum(buf.payload(100))); err != nil {
 		f.Fatal(err)
 	}
 	f.Add(answer.Bytes(), int64(0), int64(100))

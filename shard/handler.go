@@ -24,6 +24,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch op, rest, _ := strings.Cut(path, "/"); op {
 	case "put":
 		err = h.put(w, r)
+	case "puts":
+		err = h.putAll(w, r, rest)
 	case "get":
 		err = h.get(w, rest)
 	case "delete":
@@ -76,6 +78,27 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
+func (h *handler) putAll(w http.ResponseWriter, r *http.Request, count string) error {
+	n, err := strconv.Atoi(count)
+	if err != nil || n < 1 || n > maxParcels || r.ContentLength > int64(n)*(recordRoom+maxParcel) {
+		return fsm.Errorf(fsm.ErrInvalid, "batch of shards")
+	}
+	if err := h.s.local.refuses(); err != nil {
+		return err
+	}
+	all := make([]*Put, n)
+	for i := range all {
+		if all[i], err = readPut(r.Body, h.s.pools); err != nil {
+			return err
+		}
+		defer all[i].buf.release()
+	}
+	if err = h.s.local.putAll(r.Context(), all); err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
+
 // parseGet reads <blob>/<shard>/<from>/<to>.
 func parseGet(path string) (g Get, err error) {
 	parts := strings.Split(path, "/")
@@ -98,7 +121,7 @@ func (h *handler) get(w http.ResponseWriter, path string) (err error) {
 	if err != nil {
 		return err
 	}
-	p, err := h.s.local.get(g)
+	p, err := h.s.local.open(g)
 	if err != nil {
 		return err
 	}
@@ -112,7 +135,7 @@ func (h *handler) get(w http.ResponseWriter, path string) (err error) {
 	w.Header()["Content-Length"] = []string{strconv.FormatInt(g.To-g.From+piecesIn(g.From, g.To)*pieceHead, 10)}
 	w.Header()["Content-Type"] = nil
 	for {
-		if err := sendPiece(w, buf, piece); err != nil {
+		if err := sendPiece(w, buf, piece, p.sumOf(piece)); err != nil {
 			return nil // the client has closed the connection
 		}
 		piece, err = p.Next(buf.b)
@@ -126,11 +149,11 @@ func (h *handler) get(w http.ResponseWriter, path string) (err error) {
 }
 
 // sendPiece writes a piece with its header, which fits into the buffer in front of it.
-func sendPiece(w io.Writer, buf *buffer, piece []byte) error {
+func sendPiece(w io.Writer, buf *buffer, piece []byte, sum uint32) error {
 	start := cap(buf.b) - cap(piece) - pieceHead
 	b := buf.b[start : start+pieceHead+len(piece)]
 	binary.LittleEndian.PutUint32(b, uint32(len(piece)))
-	binary.LittleEndian.PutUint32(b[4:], checksum(piece))
+	binary.LittleEndian.PutUint32(b[4:], sum)
 	_, err := w.Write(b)
 	return err
 }

@@ -103,6 +103,22 @@ func (l *local) wait(ctx context.Context, fn func() error) error {
 // put stores a record. It retains the record's buffer if the disk does not finish in time.
 func (l *local) put(ctx context.Context, p *Put) error { return l.putBeside(ctx, p, nil) }
 
+// putAll stores records with one sync. They go to one disk: the next batch goes to another if this one is busy.
+func (l *local) putAll(ctx context.Context, all []*Put) error {
+	var to *drive
+	for _, p := range all {
+		d, fresh, err := l.place(p, nil)
+		if err != nil {
+			return err
+		}
+		if to != nil && d != to && !fresh {
+			return fmt.Errorf("shard %d of %v is on another disk than its batch: %w", p.shard, p.id, fsm.ErrInvalid)
+		}
+		to = cmp.Or(to, d)
+	}
+	return to.store(ctx, all...)
+}
+
 // putBeside is like put, but does not use one of the disks.
 func (l *local) putBeside(ctx context.Context, p *Put, not *drive) error {
 	for {
@@ -171,6 +187,14 @@ func (l *local) place(p *Put, not *drive) (to *drive, fresh bool, err error) {
 }
 
 func (l *local) get(g Get) (Pieces, error) {
+	r, err := l.open(g)
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func (l *local) open(g Get) (*diskPieces, error) {
 	if g.From < 0 || g.From >= g.To || g.Shard >= maxShards || g.To > int64(maxSeq)*bandSize {
 		return nil, fmt.Errorf("bytes %d to %d of shard %d: %w", g.From, g.To, g.Shard, fsm.ErrInvalid)
 	}

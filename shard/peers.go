@@ -15,6 +15,8 @@ type Peers interface {
 	// Put stores one record of a shard. When it returns nil for the final record, the whole shard is durable on the
 	// node.
 	Put(ctx context.Context, node fsm.NodeID, p *Put) error
+	// PutAll stores up to maxParcels shards of one small record each. After an error, any of them may be missing.
+	PutAll(ctx context.Context, node fsm.NodeID, all []*Put) error
 	// Get reads a part of a shard.
 	Get(ctx context.Context, node fsm.NodeID, g Get) (Pieces, error)
 	// Delete removes blobs or shards. The removal is durable when it returns nil.
@@ -93,10 +95,26 @@ func (d Direct) Put(ctx context.Context, node fsm.NodeID, p *Put) error {
 	if err != nil {
 		return err
 	}
-	// The writer still uses the header's room in its buffer, so the other node gets a buffer of its own.
+	return l.put(ctx, p.clone())
+}
+
+func (d Direct) PutAll(ctx context.Context, node fsm.NodeID, all []*Put) error {
+	l, err := d.to(ctx, node)
+	if err != nil {
+		return err
+	}
+	clones := make([]*Put, len(all))
+	for i, p := range all {
+		clones[i] = p.clone()
+	}
+	return l.putAll(ctx, clones)
+}
+
+// clone gives another node a buffer of its own, because the writer still uses the header's room in this one.
+func (p *Put) clone() *Put {
 	buf := newBuffer(int(p.length))
 	copy(buf.payload(int(p.length)), p.payload())
-	return l.put(ctx, &Put{header: p.header, sums: p.sums, buf: buf})
+	return &Put{header: p.header, sums: p.sums, buf: buf}
 }
 
 func (d Direct) Get(ctx context.Context, node fsm.NodeID, g Get) (Pieces, error) {

@@ -117,6 +117,15 @@ func (p faultyPeers) Put(ctx context.Context, node fsm.NodeID, put *Put) error {
 	return p.Peers.Put(ctx, node, put)
 }
 
+func (p faultyPeers) PutAll(ctx context.Context, node fsm.NodeID, all []*Put) error {
+	for _, put := range all {
+		if err := p.f.meet(ctx, node, "put", put, Get{}); err != nil {
+			return err
+		}
+	}
+	return p.Peers.PutAll(ctx, node, all)
+}
+
 func (p faultyPeers) Get(ctx context.Context, node fsm.NodeID, g Get) (Pieces, error) {
 	if err := p.f.meet(ctx, node, "get", nil, g); err != nil {
 		return nil, err
@@ -156,6 +165,10 @@ func (p replaceable) now() Direct {
 
 func (p replaceable) Put(ctx context.Context, node fsm.NodeID, put *Put) error {
 	return p.now().Put(ctx, node, put)
+}
+
+func (p replaceable) PutAll(ctx context.Context, node fsm.NodeID, all []*Put) error {
+	return p.now().PutAll(ctx, node, all)
 }
 
 func (p replaceable) Get(ctx context.Context, node fsm.NodeID, g Get) (Pieces, error) {

@@ -100,9 +100,10 @@ type Store struct {
 	pace   pace
 	memory *semaphore.Weighted
 	// uploads limits the part of memory that admitted uploads can use. The rest is for requests that have begun.
-	uploads *semaphore.Weighted
-	local   local
-	absent  absences
+	uploads  *semaphore.Weighted
+	local    local
+	couriers sync.Map // *courier by fsm.NodeID
+	absent   absences
 	// returned says that a disk may have come back with shards that were deleted or made again meanwhile.
 	returned atomic.Bool
 	repair   repairs

@@ -13,6 +13,7 @@ import (
 //
 //	POST /shard/put                          a record: header, table and payload as in a segment
 //	                                         file, with nonce, number and position zero
+//	POST /shard/puts/<count>                 as many such records, each a whole small shard
 //	GET  /shard/get/<blob>/<shard>/<from>/<to>  answered by pieces that end at block boundaries:
 //	                                            length (4), CRC32C (4), bytes; a length with the
 //	                                            highest bit set is an error: its number

@@ -204,11 +204,10 @@ func (sent *sending) start(l *lane) {
 	sent.busy++
 	p := sent.w.record(sent.g, l.shard, l.kind)
 	p.buf.retain()
-	go func() {
-		err := sent.w.s.put(l.ctx, l.node, p)
+	sent.w.s.post(l.node, parcel{p, l.ctx, func(err error) {
 		p.buf.release()
 		sent.results <- result{l, err}
-	}()
+	}})
 }
 
 // record returns one shard's record of a band.
