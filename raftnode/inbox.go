@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"hive/fsm"
+	"hive/internal/stack"
 )
 
 // status is what became of a proposal, as the leader knows. The numbers cross between nodes.
@@ -71,6 +72,16 @@ type inbox struct {
 	old    map[proposalID]*outgoing
 	turned time.Time         // when young became old
 	floors map[uint64]uint64 // run of a node -> highest number that was forgotten
+
+	queue     []queued // for the next round
+	recorders int      // goroutines that have a round under way
+	recorded  uint64   // the term in which the last of them began: a new term waits for nothing of an old one
+}
+
+// queued is a proposal and the term for which it was accepted.
+type queued struct {
+	*outgoing
+	term uint64
 }
 
 // accept takes proposals for term and sees to their verdicts. It answers what to wait for, in their order:
@@ -85,10 +96,34 @@ func (b *inbox) accept(term uint64, items []*outgoing) []*outgoing {
 	}
 	b.leads(term)
 	out, fresh := b.take(term, items)
-	if len(fresh) > 0 {
-		go b.record(term, fresh) // ends with leadership, or with raft
-	}
+	b.enqueue(term, fresh)
 	return out
+}
+
+// enqueue has proposals recorded after those that are under way. One that this version cannot decode would stop every node.
+func (b *inbox) enqueue(term uint64, items []*outgoing) {
+	valid := make([]queued, 0, len(items))
+	for _, o := range items {
+		if _, err := fsm.DecodeCommand(b.class, o.entry); err != nil {
+			o.settle(verdict{status: isInvalid, resource: err.Error()})
+		} else {
+			valid = append(valid, queued{o, term})
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.queue = append(b.queue, valid...)
+	if len(b.queue) > 0 && (b.recorders == 0 || b.recorded != term) || len(b.queue) >= maxBatch {
+		b.recorders, b.recorded = b.recorders+1, term
+		go b.record(b.dequeueLocked()) // ends with leadership, or with raft
+	}
+}
+
+// dequeueLocked takes all that waits.
+func (b *inbox) dequeueLocked() []queued {
+	all := b.queue
+	b.queue = nil
+	return all
 }
 
 func (b *inbox) take(term uint64, items []*outgoing) (out, fresh []*outgoing) {
@@ -128,21 +163,24 @@ func (b *inbox) turn() {
 	b.old, b.young, b.turned = b.young, make(map[proposalID]*outgoing), time.Now()
 }
 
-// record appends proposals to the log. One that this version cannot decode would stop every node.
-func (b *inbox) record(term uint64, items []*outgoing) {
-	futures := make([]raft.ApplyFuture, len(items))
-	for i, o := range items {
-		if _, err := fsm.DecodeCommand(b.class, o.entry); err != nil {
-			o.settle(verdict{status: isInvalid, resource: err.Error()})
-			continue
+// record appends proposals to the log, and then those that have come meanwhile. A round costs syncs, messages and a transaction on
+// every node, whether it has one entry or many. So the next round begins when this one is applied, or when it is full.
+func (b *inbox) record(round []queued) {
+	stack.Reserve()
+	for len(round) > 0 {
+		futures := make([]raft.ApplyFuture, len(round))
+		for i, q := range round {
+			futures[i] = b.raft.ApplyLog(raft.Log{Data: q.entry, Extensions: encodeTag(q.id, q.term)}, 0)
 		}
-		futures[i] = b.raft.ApplyLog(raft.Log{Data: o.entry, Extensions: encodeTag(o.id, term)}, 0)
-	}
-	for i, f := range futures {
-		if f != nil {
-			items[i].settle(verdictOf(f))
-			items[i].entry = nil // remembered by its id alone
+		for i, q := range round {
+			q.settle(verdictOf(futures[i]))
+			q.entry = nil // remembered by its id alone
 		}
+		b.mu.Lock()
+		if round = b.dequeueLocked(); len(round) == 0 {
+			b.recorders--
+		}
+		b.mu.Unlock()
 	}
 }
 

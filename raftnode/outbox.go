@@ -5,12 +5,13 @@ import (
 	"sync"
 
 	"hive/fsm"
+	"hive/internal/stack"
 )
 
 const (
 	maxRequestItems = 64      // proposals in one request to the leader
 	maxRequestBytes = 1 << 20 // of their entries; a larger one goes alone
-	maxRequests     = 4       // on their way at once
+	maxRequests     = 2       // on their way at once
 )
 
 // outbox sends proposals to the leader: those that wait together go together.
@@ -64,6 +65,7 @@ func (b *outbox) run(l *live) {
 				break
 			}
 			requests.Go(func() {
+				stack.Reserve()
 				defer func() { <-slots }()
 				b.send(l.ctx, to, items)
 			})
