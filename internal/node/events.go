@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"hive/events"
-	"hive/fsm"
 	"hive/internal/admin"
 	"hive/internal/cluster"
 )
@@ -114,12 +113,7 @@ func (n *Node) natsURL() string {
 
 // natsNodes lists the members for the bridge.
 func (n *Node) natsNodes() []events.Node {
-	members, err := n.members.Get(n.control, func(v *fsm.View) (out []fsm.Member, err error) {
-		for _, m := range fsm.Members.Scan(v, "") {
-			out = append(out, m)
-		}
-		return out, nil
-	}, fsm.Members)
+	members, err := n.keptMembers()
 	if err != nil {
 		n.log.Warn("the members are not known to the events' bridge", "err", err)
 		return nil

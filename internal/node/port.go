@@ -3,6 +3,7 @@ package node
 import (
 	"net"
 	"net/http"
+	"slices"
 
 	"hive/ebs"
 	"hive/fsm"
@@ -27,15 +28,29 @@ func (n *Node) listen() error {
 // admit tells whether a node with a certificate of this cluster may use the port. It must be a member. A new node
 // learns the members from the log, which other nodes send to this port. So until then, a certificate is enough.
 func (n *Node) admit(node fsm.NodeID) bool {
+	members, err := n.keptMembers()
+	if err == nil && slices.ContainsFunc(members, func(m fsm.Member) bool { return m.ID == node }) {
+		return true // without a view of the state, because every request of a peer calls this
+	}
 	admitted := true
-	err := n.control.Recall(func(v *fsm.View) error {
-		if admitted = fsm.Members.Has(v, node); !admitted { // checked first, because every request of a peer calls this
+	err = n.control.Recall(func(v *fsm.View) error {
+		if admitted = fsm.Members.Has(v, node); !admitted {
 			_, known := fsm.TheCluster(v)
 			admitted = !known
 		}
 		return nil
 	})
 	return admitted || err != nil
+}
+
+// keptMembers returns the members. The list must not be changed.
+func (n *Node) keptMembers() ([]fsm.Member, error) {
+	return n.members.Get(n.control, func(v *fsm.View) (out []fsm.Member, err error) {
+		for _, m := range fsm.Members.Scan(v, "") {
+			out = append(out, m)
+		}
+		return out, nil
+	}, fsm.Members)
 }
 
 // resolve returns the address of a node from gossip, or else from its member record.
