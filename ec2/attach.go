@@ -33,7 +33,8 @@ func (s *Service) AttachVolume(ctx context.Context, c *principal.Caller, in *ec2
 	if err := constants.Supports(in, "VolumeId", "InstanceId", "Device"); err != nil {
 		return nil, err
 	}
-	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
+	keys := keyUserOf(c, in.DryRun)
+	decide := func(v *fsm.View) (fsm.Command, error) {
 		x, err := ownVolume(v, base.Account(c), fsm.VolumeID(id))
 		if err != nil {
 			return nil, err
@@ -41,8 +42,12 @@ func (s *Service) AttachVolume(ctx context.Context, c *principal.Caller, in *ec2
 		if err := attachable(v, x, fsm.InstanceID(instance), device); err != nil {
 			return nil, err
 		}
+		if err := s.mayOpen(v, keys, x.Key); err != nil {
+			return nil, err
+		}
 		return &fsm.AttachVolume{ID: x.ID, Account: base.Account(c), Instance: fsm.InstanceID(instance), Device: device, Now: s.Now()}, operation.DryRun(in.DryRun)
-	}, fsm.ErrExists, fsm.ErrInUse)
+	}
+	err = s.withKeys(ctx, keys, func() error { return s.Steps.Decide(ctx, decide, fsm.ErrExists, fsm.ErrInUse) })
 	if err != nil {
 		return nil, err
 	}

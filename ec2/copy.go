@@ -22,27 +22,40 @@ func (s *Service) checkRegion(from *string) error {
 	return nil
 }
 
+// copyWish is what a request says about the copy of a snapshot.
+type copyWish struct {
+	keyWish
+	keys        *keyUser
+	description string
+	tags        []fsm.Tag
+}
+
 // copySnapshot puts a copy of a completed snapshot into a decision. The copy shares all data with the original, and keeps them when the
 // original is deleted: data are garbage only when no snapshot or volume of their lineage refers to them. Only a copy that is to be encrypted
 // although the original is not gets data of its own.
-func (s *Service) copySnapshot(d *fsm.Draft, owner fsm.AccountID, from fsm.SnapshotID, description string, tags []fsm.Tag, encrypted bool) (fsm.SnapshotID, error) {
+func (s *Service) copySnapshot(d *fsm.Draft, from fsm.SnapshotID, to copyWish) (_ fsm.SnapshotID, err error) {
+	owner := to.keys.account
 	x, ok := fsm.Snapshots.Read(d, from)
 	switch {
 	case !ok:
 		return "", base.NotFound(string(from))
 	case x.State != fsm.SnapshotCompleted:
 		return "", errIncomplete(x)
-	case len(x.Key) == 0 && (encrypted || encryptsAll(d.View(), owner)):
-		return s.recodeSnapshot(d, owner, x, description, tags)
+	case len(x.Key) == 0 && (to.encrypted || encryptsAll(d.View(), owner)):
+		return s.recodeSnapshot(d, x, to)
+	case len(x.Key) > 0:
+		if x.Key, err = s.inheritKey(d.View(), to.keys, x, to.keyWish); err != nil {
+			return "", err
+		}
 	}
 	id, err := s.NewID("snap")
 	if err != nil {
 		return "", err
 	}
 	x.ID, x.Account, x.Volume, x.Direct, x.Timeout = fsm.SnapshotID(id), owner, "", false, 0
-	x.Description, x.Started, x.Completed, x.Public, x.Users, x.Lock, x.Recoded, x.Fast = description, s.Now(), s.Now(), false, nil, nil, false, nil
+	x.Description, x.Started, x.Completed, x.Public, x.Users, x.Lock, x.Recoded, x.Fast = to.description, s.Now(), s.Now(), false, nil, nil, false, nil
 	fsm.Snapshots.Save(d, x.ID, x)
-	d.Tag(owner, id, tags)
+	d.Tag(owner, id, to.tags)
 	return x.ID, nil
 }
 
@@ -56,7 +69,7 @@ func (s *Service) CopySnapshot(ctx context.Context, c *principal.Caller, in *sdk
 	if err != nil {
 		return nil, err
 	}
-	for _, err := range []error{s.checkRegion(in.SourceRegion), checkDescription(in.Description), checkKey(in.Encrypted, in.KmsKeyId)} {
+	for _, err := range []error{s.checkRegion(in.SourceRegion), checkDescription(in.Description), keyWishOf(in.Encrypted, in.KmsKeyId).check()} {
 		if err != nil {
 			return nil, err
 		}
@@ -66,12 +79,13 @@ func (s *Service) CopySnapshot(ctx context.Context, c *principal.Caller, in *sdk
 		return nil, err
 	}
 	var made fsm.SnapshotID
-	err = s.withKey(ctx, c.Account, func() error {
+	to := copyWish{keyWishOf(in.Encrypted, in.KmsKeyId), keyUserOf(c, in.DryRun), aws.ToString(in.Description), tags[types.ResourceTypeSnapshot]}
+	err = s.withKeys(ctx, to.keys, func() error {
 		return s.Decide(ctx, in.DryRun, func(d *fsm.Draft) (err error) {
 			if _, err := usableSnapshot(d.View(), base.Account(c), fsm.SnapshotID(from)); err != nil {
 				return err
 			}
-			made, err = s.copySnapshot(d, base.Account(c), fsm.SnapshotID(from), aws.ToString(in.Description), tags[types.ResourceTypeSnapshot], aws.ToBool(in.Encrypted))
+			made, err = s.copySnapshot(d, fsm.SnapshotID(from), to)
 			return err
 		})
 	})
@@ -91,7 +105,7 @@ func (s *Service) CopyImage(ctx context.Context, c *principal.Caller, in *sdk.Co
 	if err != nil {
 		return nil, err
 	}
-	for _, err := range []error{checkImageName(in.Name), s.checkRegion(in.SourceRegion), checkDescription(in.Description), checkKey(in.Encrypted, in.KmsKeyId)} {
+	for _, err := range []error{checkImageName(in.Name), s.checkRegion(in.SourceRegion), checkDescription(in.Description), keyWishOf(in.Encrypted, in.KmsKeyId).check()} {
 		if err != nil {
 			return nil, err
 		}
@@ -112,12 +126,13 @@ func (s *Service) CopyImage(ctx context.Context, c *principal.Caller, in *sdk.Co
 		made  []string
 		image fsm.Image
 	)
-	err = s.withKey(ctx, c.Account, func() error {
+	to := copyWish{keyWish: keyWishOf(in.Encrypted, in.KmsKeyId), keys: keyUserOf(c, in.DryRun), tags: tags[types.ResourceTypeSnapshot]}
+	err = s.withKeys(ctx, to.keys, func() error {
 		return s.Decide(ctx, in.DryRun, func(d *fsm.Draft) (err error) {
 			if made, err = s.Steps.Made(d.View(), once); err != nil || made != nil {
 				return err
 			}
-			image, err = s.copiedImage(d, c, in, fsm.ImageID(id), tags)
+			image, err = s.copiedImage(d, c, in, fsm.ImageID(id), to)
 			return err
 		})
 	})
@@ -147,7 +162,7 @@ func (s *Service) CopyImage(ctx context.Context, c *principal.Caller, in *sdk.Co
 }
 
 // copiedImage returns the copy of an image, whose snapshots it puts into a decision.
-func (s *Service) copiedImage(d *fsm.Draft, c *principal.Caller, in *sdk.CopyImageInput, id fsm.ImageID, tags map[types.ResourceType][]fsm.Tag) (fsm.Image, error) {
+func (s *Service) copiedImage(d *fsm.Draft, c *principal.Caller, in *sdk.CopyImageInput, id fsm.ImageID, to copyWish) (fsm.Image, error) {
 	x, err := visibleImage(d.View(), base.Account(c), fsm.ImageID(*in.SourceImageId))
 	if err != nil {
 		return x, err
@@ -164,8 +179,8 @@ func (s *Service) copiedImage(d *fsm.Draft, c *principal.Caller, in *sdk.CopyIma
 	}
 	for _, m := range x.Mappings {
 		if m.Snapshot != "" {
-			description := fmt.Sprintf("Copied for DestinationAmi %s from SourceAmi %s for SourceSnapshot %s.", id, x.ID, m.Snapshot)
-			if m.Snapshot, err = s.copySnapshot(d, out.Account, m.Snapshot, description, tags[types.ResourceTypeSnapshot], aws.ToBool(in.Encrypted)); err != nil {
+			to.description = fmt.Sprintf("Copied for DestinationAmi %s from SourceAmi %s for SourceSnapshot %s.", id, x.ID, m.Snapshot)
+			if m.Snapshot, err = s.copySnapshot(d, m.Snapshot, to); err != nil {
 				return out, err
 			}
 		}

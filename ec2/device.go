@@ -65,7 +65,7 @@ func checkMapping(m types.BlockDeviceMapping, root string, seen map[string]bool)
 	if err := constants.Supports(m.Ebs, "DeleteOnTermination", "Iops", "SnapshotId", "Throughput", "VolumeSize", "VolumeType", "Encrypted", "KmsKeyId"); err != nil {
 		return err
 	}
-	if err := checkKey(m.Ebs.Encrypted, m.Ebs.KmsKeyId); err != nil {
+	if err := keyWishOf(m.Ebs.Encrypted, m.Ebs.KmsKeyId).check(); err != nil {
 		return err
 	}
 	if id := aws.ToString(m.Ebs.SnapshotId); id != "" {

@@ -128,6 +128,7 @@ func (d *Direct) StartSnapshot(ctx context.Context, c *principal.Caller, in *ebs
 		}
 	}
 	var x fsm.Snapshot
+	keys := keyUserOf(c, nil)
 	decide := func(v *fsm.View) (fsm.Command, error) {
 		if once != nil {
 			if used, ok := fsm.TokenUsed(v, once.Account, once.Op, once.Token); ok {
@@ -135,6 +136,9 @@ func (d *Direct) StartSnapshot(ctx context.Context, c *principal.Caller, in *ebs
 			}
 		}
 		cmd, err := d.newStart(v, c, in)
+		if err == nil {
+			err = d.s.encrypt(v, keys, cmd.Builder, keyWishOf(in.Encrypted, in.KmsKeyArn))
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -145,9 +149,9 @@ func (d *Direct) StartSnapshot(ctx context.Context, c *principal.Caller, in *ebs
 		x.Size, x.Key = cmd.Builder.Size, cmd.Builder.Key
 		return cmd, nil
 	}
-	err = d.s.withKey(ctx, c.Account, func() error { return d.s.Steps.Decide(ctx, decide) })
+	err = d.s.withKeys(ctx, keys, func() error { return d.s.Steps.Decide(ctx, decide) })
 	if err != nil {
-		return nil, err
+		return nil, keyRefusal(err)
 	}
 	d.s.Changed(ctx, c, "snapshot started", "snapshot", x.ID, "size_gib", x.Size)
 	sse := types.SSETypeNone
@@ -161,6 +165,23 @@ func (d *Direct) StartSnapshot(ctx context.Context, c *principal.Caller, in *ebs
 	}, nil
 }
 
+// mayRead refuses the blocks of a snapshot whose key of KMS the caller cannot use.
+func (d *Direct) mayRead(ctx context.Context, c *principal.Caller, x fsm.Snapshot) error {
+	keys := keyUserOf(c, nil)
+	return d.s.withKeys(ctx, keys, func() error {
+		return d.s.Control.View(func(v *fsm.View) error { return d.s.mayOpen(v, keys, x.Key) })
+	})
+}
+
+// keyRefusal puts EC2's refusal of a key into the words of the direct APIs.
+func keyRefusal(err error) error {
+	refusal := (*protocol.Error)(nil)
+	if !errors.As(err, &refusal) || !slices.Contains([]string{"CustomerKeyHasBeenRevoked", "UnauthorizedOperation", "InvalidParameterValue"}, refusal.Code) {
+		return err
+	}
+	return invalidBlocks("INVALID_CUSTOMER_KEY", "The KMS key cannot be used: %s", refusal.Message)
+}
+
 // repeated answers a client token that was used: with the same snapshot, or that it does not fit.
 func repeated(v *fsm.View, once *fsm.ClientToken, used fsm.ClientToken, x *fsm.Snapshot) error {
 	var ok bool
@@ -172,8 +193,8 @@ func repeated(v *fsm.View, once *fsm.ClientToken, used fsm.ClientToken, x *fsm.S
 
 // checkStart checks what can be told without the state.
 func checkStart(in *ebs.StartSnapshotInput) ([]fsm.Tag, error) {
-	if checkKey(in.Encrypted, in.KmsKeyArn) != nil {
-		return nil, invalidBlocks(reasonParameter, "KmsKeyArn is only for encrypted snapshots, and %s is the only key here.", defaultKey)
+	if keyWishOf(in.Encrypted, in.KmsKeyArn).check() != nil {
+		return nil, invalidBlocks(reasonParameter, "KmsKeyArn is only for encrypted snapshots.")
 	}
 	switch size := aws.ToInt64(in.VolumeSize); {
 	case size < 1 || size > 65536:
@@ -215,7 +236,7 @@ func (d *Direct) newStart(v *fsm.View, c *principal.Caller, in *ebs.StartSnapsho
 		return nil, err
 	}
 	cmd.Snapshot.Timeout = aws.ToInt32(in.Timeout)
-	return cmd, d.s.encrypt(v, cmd.Builder, aws.ToBool(in.Encrypted))
+	return cmd, nil
 }
 
 // newBuilder is the command that begins a snapshot of its own, which blocks are written into.
@@ -326,6 +347,9 @@ func (d *Direct) GetSnapshotBlock(ctx context.Context, c *principal.Caller, in *
 	index := int64(*in.BlockIndex)
 	if aws.ToString(in.BlockToken) != blockToken(x.ID, index) {
 		return nil, invalidBlocks(reasonToken, "The block token is not the one of block %d of snapshot '%s'.", index, x.ID)
+	}
+	if err := d.mayRead(ctx, c, x); err != nil {
+		return nil, keyRefusal(err)
 	}
 	data := make([]byte, BlockSize)
 	if err := d.blocks.ReadSnapshot(ctx, x.ID, data, index*BlockSize); err != nil {

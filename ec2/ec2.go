@@ -18,6 +18,7 @@ import (
 	"hive/ec2/base"
 	"hive/ec2/network"
 	"hive/fsm"
+	"hive/iam/principal"
 )
 
 // Group is what this package needs of the control group.
@@ -96,6 +97,8 @@ type Config struct {
 	OtherZones func() bool
 	Storage    Storage
 	Keys       Keys // nil: no volume can be encrypted
+	// MayUseKey reports whether a caller is allowed an operation of KMS on a key, given by its ARN.
+	MayUseKey func(ctx context.Context, c *principal.Caller, operation, key string) (bool, error)
 	// Console is the last output of an instance's serial console and when it was written, asked of its node.
 	Console func(ctx context.Context, i fsm.Instance) ([]byte, time.Time, error)
 	// Screen is a picture of an instance's screen as JPEG, asked of its node. With wake, a key is pressed before. The error is ErrNoScreen if

@@ -2,8 +2,6 @@ package ec2
 
 import (
 	"context"
-	"errors"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -14,78 +12,10 @@ import (
 	"hive/iam/principal"
 )
 
-// Keys is the key store, as this package needs it.
-type Keys interface {
-	// Create makes the first key of an account, unless it has one.
-	Create(ctx context.Context, account fsm.AccountID) error
-	// NewKey draws a data key of size bytes and returns it sealed. The account must have a key.
-	NewKey(v *fsm.View, account fsm.AccountID, use string, size int) ([]byte, error)
-}
-
-// defaultKey is the name that AWS gives to the key of an account which EBS uses unless a request names another one. Hive has no others.
-const defaultKey = "alias/aws/ebs"
-
-// errNoKey means that the account needs its first key.
-var errNoKey = errors.New("the account has no key to encrypt with")
-
-// withKey runs decide. If the account needs its first key, withKey makes that and runs decide again.
-func (s *Service) withKey(ctx context.Context, account string, decide func() error) error {
-	err := decide()
-	if !errors.Is(err, errNoKey) {
-		return err
-	}
-	if s.cfg.Keys == nil {
-		return base.Bad(base.CodeUnsupported, "Encrypted volumes are not supported: this node has no key store.")
-	}
-	if err := s.cfg.Keys.Create(ctx, fsm.AccountID(account)); err != nil {
-		return err
-	}
-	return decide()
-}
-
-// encrypt gives a new volume the key of its data if it is encrypted: because the request says so, because the account's settings do, or
-// because its snapshot is. It is the last step of a decision, so that a request which is refused makes no key.
-func (s *Service) encrypt(v *fsm.View, x *fsm.Volume, asked bool) (err error) {
-	if from, ok := fsm.Snapshots.Get(v, x.Snapshot); ok && len(from.Key) > 0 {
-		x.Key = from.Key
-		return nil
-	}
-	if !asked && !encryptsAll(v, x.Account) {
-		return nil
-	}
-	if s.cfg.Keys == nil || !fsm.KeyRings.Has(v, x.Account) {
-		return errNoKey
-	}
-	x.Key, err = s.cfg.Keys.NewKey(v, x.Account, fsm.VolumeKeyUse(x.Lineage), fsm.VolumeKeySize)
-	return err
-}
-
 // encryptsAll tells whether all new volumes of an account are encrypted.
 func encryptsAll(v *fsm.View, account fsm.AccountID) bool {
 	settings, _ := fsm.EBSSettingsOf.Get(v, account)
 	return settings.Encrypt
-}
-
-// checkKey refuses a key that is not the account's default one.
-func checkKey(encrypted *bool, key *string) error {
-	if aws.ToString(key) == "" {
-		return nil
-	}
-	if !aws.ToBool(encrypted) {
-		return base.Bad("InvalidParameterDependency", "The parameter KmsKeyId requires the parameter Encrypted to be set.")
-	}
-	if *key != defaultKey && !strings.HasSuffix(*key, ":"+defaultKey) {
-		return base.Bad(base.CodeUnsupported, "%s is always %s here.", "KmsKeyId", defaultKey)
-	}
-	return nil
-}
-
-// keyARN returns the name of the key that encrypts the data of an account, or nil for data that is not encrypted.
-func (s *Service) keyARN(account fsm.AccountID, sealed []byte) *string {
-	if len(sealed) == 0 {
-		return nil
-	}
-	return aws.String("arn:aws:kms:" + s.Region + ":" + string(account) + ":" + defaultKey)
 }
 
 // GetEbsEncryptionByDefault tells whether all new volumes of the account are encrypted.
@@ -137,12 +67,60 @@ func (s *Service) setEBS(ctx context.Context, c *principal.Caller, dry *bool, ch
 		return d.Command(), operation.DryRun(dry)
 	})
 	if err == nil {
-		s.Changed(ctx, c, "settings of EBS changed", "encrypt", after.Encrypt, "block_public", after.BlockPublic)
+		s.Changed(ctx, c, "settings of EBS changed", "encrypt", after.Encrypt, "key", after.Key, "block_public", after.BlockPublic)
 	}
 	return err
 }
 
-// GetEbsDefaultKmsKeyId tells the name of the key that encrypts the account's volumes.
-func (s *Service) GetEbsDefaultKmsKeyId(_ context.Context, _ *principal.Caller, in *ec2.GetEbsDefaultKmsKeyIdInput) (*ec2.GetEbsDefaultKmsKeyIdOutput, error) {
-	return &ec2.GetEbsDefaultKmsKeyIdOutput{KmsKeyId: aws.String(defaultKey)}, operation.DryRun(in.DryRun)
+// GetEbsDefaultKmsKeyId tells which key encrypts the account's new volumes unless a request names one.
+func (s *Service) GetEbsDefaultKmsKeyId(ctx context.Context, c *principal.Caller, in *ec2.GetEbsDefaultKmsKeyIdInput) (*ec2.GetEbsDefaultKmsKeyIdOutput, error) {
+	if err := operation.DryRun(in.DryRun); err != nil {
+		return nil, err
+	}
+	out := &ec2.GetEbsDefaultKmsKeyIdOutput{}
+	return out, s.Steps.Read(ctx, func(v *fsm.View) error {
+		settings, _ := fsm.EBSSettingsOf.Get(v, base.Account(c))
+		out.KmsKeyId = s.defaultKeyName(c, settings.Key)
+		return nil
+	})
+}
+
+func (s *Service) defaultKeyName(c *principal.Caller, id fsm.CustomerKeyID) *string {
+	if id == "" {
+		return aws.String(defaultKey)
+	}
+	return aws.String(s.customerKeyARN(base.Account(c), id))
+}
+
+// ModifyEbsDefaultKmsKeyId chooses that key. Existing volumes keep theirs.
+func (s *Service) ModifyEbsDefaultKmsKeyId(
+	ctx context.Context, c *principal.Caller, in *ec2.ModifyEbsDefaultKmsKeyIdInput,
+) (*ec2.ModifyEbsDefaultKmsKeyIdOutput, error) {
+	if aws.ToString(in.KmsKeyId) == "" {
+		return nil, base.Missing("KmsKeyId")
+	}
+	var id fsm.CustomerKeyID
+	err := s.Steps.Read(ctx, func(v *fsm.View) (err error) {
+		if id, err = s.keyNamed(v, base.Account(c), *in.KmsKeyId); err == nil && id != "" {
+			_, err = s.usableKey(v, &keyUser{account: base.Account(c)}, keyUse{id, kmsSeal}) // those who make volumes need the permission
+		}
+		return err
+	})
+	if err == nil {
+		err = s.setEBS(ctx, c, in.DryRun, func(x *fsm.EBSSettings) { x.Key = id })
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &ec2.ModifyEbsDefaultKmsKeyIdOutput{KmsKeyId: s.defaultKeyName(c, id)}, nil
+}
+
+// ResetEbsDefaultKmsKeyId goes back to the account's key ring.
+func (s *Service) ResetEbsDefaultKmsKeyId(
+	ctx context.Context, c *principal.Caller, in *ec2.ResetEbsDefaultKmsKeyIdInput,
+) (*ec2.ResetEbsDefaultKmsKeyIdOutput, error) {
+	if err := s.setEBS(ctx, c, in.DryRun, func(x *fsm.EBSSettings) { x.Key = "" }); err != nil {
+		return nil, err
+	}
+	return &ec2.ResetEbsDefaultKmsKeyIdOutput{KmsKeyId: aws.String(defaultKey)}, nil
 }

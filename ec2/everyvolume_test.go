@@ -29,6 +29,8 @@ var volumeChanges = kindOfResource{
 				&sdk.GetEbsEncryptionByDefaultInput{},
 				&sdk.GetSnapshotBlockPublicAccessStateInput{},
 				&sdk.LockSnapshotInput{SnapshotId: &r.snapshot, LockMode: types.LockModeGovernance, LockDuration: aws.Int32(2)},
+				&sdk.ModifyEbsDefaultKmsKeyIdInput{KmsKeyId: str(defaultKey)},
+				&sdk.ResetEbsDefaultKmsKeyIdInput{},
 				&sdk.ModifySnapshotAttributeInput{SnapshotId: &r.snapshot, Attribute: volumes, OperationType: types.OperationTypeAdd, GroupNames: []string{"all"}},
 				&sdk.ResetSnapshotAttributeInput{SnapshotId: &r.snapshot, Attribute: volumes},
 				&sdk.UnlockSnapshotInput{SnapshotId: &locked},
@@ -43,6 +45,7 @@ var volumeChanges = kindOfResource{
 		"DisableEbsEncryptionByDefault", "DisableFastSnapshotRestores", "DisableSnapshotBlockPublicAccess", "EnableEbsEncryptionByDefault",
 		"EnableFastSnapshotRestores", "EnableSnapshotBlockPublicAccess",
 		"EnableVolumeIO", "GetEbsDefaultKmsKeyId", "GetEbsEncryptionByDefault", "GetSnapshotBlockPublicAccessState", "LockSnapshot",
+		"ModifyEbsDefaultKmsKeyId", "ResetEbsDefaultKmsKeyId",
 		"ModifySnapshotAttribute", "ModifyVolume", "ModifyVolumeAttribute", "ResetSnapshotAttribute", "UnlockSnapshot",
 	},
 }

@@ -388,8 +388,9 @@ func (s *Service) newDisk(ctx context.Context, task *fsm.ImportTask, f *os.File)
 	if err != nil {
 		return newDisk{}, err
 	}
-	return newDisk{f, st.Size(), cmd}, s.withKey(ctx, string(task.Account), func() error {
-		return s.Steps.Read(ctx, func(v *fsm.View) error { return s.encrypt(v, cmd.Builder, false) })
+	keys := &keyUser{account: task.Account}
+	return newDisk{f, st.Size(), cmd}, s.withKeys(ctx, keys, func() error {
+		return s.Steps.Read(ctx, func(v *fsm.View) error { return s.encrypt(v, keys, cmd.Builder, keyWish{}) })
 	})
 }
 

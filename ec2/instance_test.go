@@ -273,7 +273,7 @@ func TestBadLaunchesAreRefusedInTheWordsOfEC2(t *testing.T) {
 		{"snapshot", "InvalidSnapshot.NotFound", func(in *sdk.RunInstancesInput) {
 			in.BlockDeviceMappings = []types.BlockDeviceMapping{{DeviceName: str("/dev/sdf"), Ebs: &types.EbsBlockDevice{SnapshotId: str("snap-00000000")}}}
 		}},
-		{"encryption", "UnsupportedOperation", func(in *sdk.RunInstancesInput) {
+		{"a key that is not there", "InvalidParameterValue", func(in *sdk.RunInstancesInput) {
 			in.BlockDeviceMappings = []types.BlockDeviceMapping{{DeviceName: str("/dev/sdf"), Ebs: &types.EbsBlockDevice{VolumeSize: aws.Int32(1), Encrypted: aws.Bool(true), KmsKeyId: str("k")}}}
 		}},
 		{"a profile that is not there", "InvalidParameterValue", func(in *sdk.RunInstancesInput) {

@@ -152,6 +152,9 @@ func (s *Service) StartInstances(ctx context.Context, c *principal.Caller, in *s
 	if err := constants.Supports(in, "InstanceIds"); err != nil {
 		return nil, err
 	}
+	if err := s.mayStart(ctx, c, in.InstanceIds); err != nil {
+		return nil, err
+	}
 	out, err := s.changeInstances(ctx, change{
 		caller: c, ids: in.InstanceIds, dry: in.DryRun, verb: "started",
 		from: []string{fsm.InstanceStopped, fsm.InstancePending, fsm.InstanceRunning},

@@ -368,10 +368,8 @@ func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInsta
 		return nil, err
 	}
 	for i := range cmd.Volumes { // in the order of a.volumes for each instance
-		if l.dry {
-			break
-		}
-		if err := s.encrypt(v, &cmd.Volumes[i], a.volumes[i%len(a.volumes)].Encrypted); err != nil {
+		asked := a.volumes[i%len(a.volumes)]
+		if err := s.encrypt(v, l.keys, &cmd.Volumes[i], keyWish{asked.Encrypted, asked.Key}); err != nil {
 			return nil, err
 		}
 	}

@@ -21,16 +21,16 @@ const recodesAtOnce = 4
 const recodeTime = 10 * time.Minute
 
 // recodeSnapshot puts an encrypted copy of a snapshot into a decision. It is pending at first.
-func (s *Service) recodeSnapshot(d *fsm.Draft, owner fsm.AccountID, x fsm.Snapshot, description string, tags []fsm.Tag) (fsm.SnapshotID, error) {
-	cmd, err := s.newBuilder(owner, description, x.Size, &x)
+func (s *Service) recodeSnapshot(d *fsm.Draft, x fsm.Snapshot, to copyWish) (fsm.SnapshotID, error) {
+	cmd, err := s.newBuilder(to.keys.account, to.description, x.Size, &x)
 	if err != nil {
 		return "", err
 	}
-	if err := s.encrypt(d.View(), cmd.Builder, true); err != nil {
+	if err := s.encrypt(d.View(), to.keys, cmd.Builder, to.keyWish); err != nil {
 		return "", err
 	}
 	fsm.SaveRecoded(d, x, cmd.Snapshot, *cmd.Builder)
-	d.Tag(owner, string(cmd.Snapshot.ID), tags)
+	d.Tag(to.keys.account, string(cmd.Snapshot.ID), to.tags)
 	return cmd.Snapshot.ID, nil
 }
 

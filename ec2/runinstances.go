@@ -70,7 +70,7 @@ type launch struct {
 	ebs        bool // the flag EbsOptimized
 	cpu        *types.CpuOptionsRequest
 	once       *fsm.ClientToken
-	dry        bool // nothing is to be made
+	keys       *keyUser
 	profile    *types.IamInstanceProfileSpecification
 }
 
@@ -91,7 +91,7 @@ func (s *Service) RunTagged(ctx context.Context, c *principal.Caller, in *sdk.Ru
 		return nil, err
 	}
 	var ids []string
-	l.dry = aws.ToBool(in.DryRun)
+	l.keys = keyUserOf(c, in.DryRun)
 	decide := func(v *fsm.View) (fsm.Command, error) {
 		if ids, err = s.Steps.Made(v, l.once); err != nil || ids != nil {
 			return nil, cmp.Or(err, operation.DryRun(in.DryRun))
@@ -111,7 +111,7 @@ func (s *Service) RunTagged(ctx context.Context, c *principal.Caller, in *sdk.Ru
 		}
 		return cmd, operation.DryRun(in.DryRun)
 	}
-	err = s.withKey(ctx, c.Account, func() error { return s.Steps.Decide(ctx, decide, fsm.ErrLimit) })
+	err = s.withKeys(ctx, l.keys, func() error { return s.Steps.Decide(ctx, decide, fsm.ErrLimit) })
 	refused := (*fsm.Error)(nil)
 	switch {
 	case errors.As(err, &refused) && refused.Kind == fsm.KindCommand:

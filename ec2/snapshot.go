@@ -143,7 +143,7 @@ func (s *Service) CreateSnapshotFor(ctx context.Context, c *principal.Caller, in
 	x := s.snapshotOut(row)
 	x.Tags = base.TagsOut(row.tags)
 	return &ec2.CreateSnapshotOutput{
-		Description: x.Description, Encrypted: x.Encrypted, OwnerId: x.OwnerId, Progress: x.Progress, SnapshotId: x.SnapshotId,
+		Description: x.Description, Encrypted: x.Encrypted, KmsKeyId: x.KmsKeyId, OwnerId: x.OwnerId, Progress: x.Progress, SnapshotId: x.SnapshotId,
 		StartTime: x.StartTime, State: x.State, Tags: x.Tags, VolumeId: x.VolumeId, VolumeSize: x.VolumeSize,
 	}, nil
 }

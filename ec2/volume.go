@@ -98,7 +98,7 @@ func (s *Service) CreateVolume(ctx context.Context, c *principal.Caller, in *ec2
 	if err := constants.Supports(in, "AvailabilityZone", "AvailabilityZoneId", "Size", "SnapshotId", "VolumeType", "Iops", "Throughput", "TagSpecifications", "ClientToken", "Encrypted", "KmsKeyId"); err != nil {
 		return nil, err
 	}
-	if err := checkKey(in.Encrypted, in.KmsKeyId); err != nil {
+	if err := keyWishOf(in.Encrypted, in.KmsKeyId).check(); err != nil {
 		return nil, err
 	}
 	if aws.ToString(in.AvailabilityZone)+aws.ToString(in.AvailabilityZoneId) == "" {
@@ -121,7 +121,7 @@ func (s *Service) CreateVolume(ctx context.Context, c *principal.Caller, in *ec2
 		return nil, err
 	}
 	var row volumeRow
-	before := false
+	before, keys := false, keyUserOf(c, in.DryRun)
 	decide := func(v *fsm.View) (fsm.Command, error) {
 		ids, err := s.Steps.Made(v, once)
 		if err != nil {
@@ -135,6 +135,9 @@ func (s *Service) CreateVolume(ctx context.Context, c *principal.Caller, in *ec2
 			return nil, err
 		}
 		cmd, err := s.newCreateVolume(v, c, in)
+		if err == nil {
+			err = s.encrypt(v, keys, &cmd.Volume, keyWishOf(in.Encrypted, in.KmsKeyId))
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -145,7 +148,7 @@ func (s *Service) CreateVolume(ctx context.Context, c *principal.Caller, in *ec2
 		row = volumeRow{cmd.Volume, cmd.Tags}
 		return cmd, operation.DryRun(in.DryRun)
 	}
-	err = s.withKey(ctx, c.Account, func() error { return s.Steps.Decide(ctx, decide) })
+	err = s.withKeys(ctx, keys, func() error { return s.Steps.Decide(ctx, decide) })
 	if err != nil {
 		return nil, err
 	}
@@ -191,10 +194,7 @@ func (s *Service) newCreateVolume(v *fsm.View, c *principal.Caller, in *ec2.Crea
 	if err := s.placeVolume(s.cfg.Nodes(), &x, ""); err != nil {
 		return nil, err
 	}
-	if !aws.ToBool(in.DryRun) {
-		err = s.encrypt(v, &x, aws.ToBool(in.Encrypted))
-	}
-	return &fsm.CreateVolume{Volume: x}, err
+	return &fsm.CreateVolume{Volume: x}, nil
 }
 
 // DescribeVolumes tells of volumes.

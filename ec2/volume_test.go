@@ -105,7 +105,7 @@ func TestAWrongVolumeIsRefusedInAWSsWords(t *testing.T) {
 		"throughput too high":    {sdk.CreateVolumeInput{Size: aws.Int32(10), VolumeType: "gp3", Throughput: aws.Int32(2001)}, "InvalidParameterValue"},
 		"throughput to iops":     {sdk.CreateVolumeInput{Size: aws.Int32(10), VolumeType: "gp3", Throughput: aws.Int32(751)}, "InvalidParameterValue"},
 		"no such type":           {sdk.CreateVolumeInput{Size: aws.Int32(10), VolumeType: "gp9"}, "InvalidParameterValue"},
-		"a key of one's own":     {sdk.CreateVolumeInput{Size: aws.Int32(1), Encrypted: aws.Bool(true), KmsKeyId: str("k")}, "UnsupportedOperation"},
+		"an unknown key":         {sdk.CreateVolumeInput{Size: aws.Int32(1), Encrypted: aws.Bool(true), KmsKeyId: str("k")}, "InvalidParameterValue"},
 		"no such snapshot":       {sdk.CreateVolumeInput{SnapshotId: str("snap-00000000000000000")}, "InvalidSnapshot.NotFound"},
 		"snapshot id malformed":  {sdk.CreateVolumeInput{SnapshotId: str("snap-x")}, "InvalidParameterValue"},
 		"dry run":                {sdk.CreateVolumeInput{Size: aws.Int32(1), DryRun: aws.Bool(true)}, "DryRunOperation"},

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"encoding/hex"
 	"fmt"
 	"strings"
@@ -31,6 +32,13 @@ func KeyOf(ciphertext []byte) (CustomerKeyID, bool) {
 	}
 	b := ciphertext[1:KeyHeadSize]
 	return CustomerKeyID(fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])), true
+}
+
+// inheritsKey reports whether a volume's sealed key can be that of its snapshot. If a customer key seals either, the bytes do not tell.
+func inheritsKey(volume, snapshot []byte) bool {
+	_, first := KeyOf(volume)
+	_, second := KeyOf(snapshot)
+	return len(snapshot) == 0 || bytes.Equal(volume, snapshot) || len(volume) > 0 && (first || second)
 }
 
 // CustomerKey is a symmetric key of an account in the Key Management Service. Package keystore uses it.

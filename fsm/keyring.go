@@ -29,6 +29,8 @@ type EBSSettings struct {
 	Meta
 	Encrypt     bool   `cbor:"1,keyasint,omitempty"` // new volumes are encrypted, whether or not the request asks for it
 	BlockPublic string `cbor:"2,keyasint,omitempty"` // "block-all-sharing" or "block-new-sharing" of snapshots with everybody; "": neither
+
+	Key CustomerKeyID `cbor:"3,keyasint,omitempty"` // for new volumes whose request names none; "": the account's key ring
 }
 
 // EBSSettingsOf has the settings of each account that has changed them.

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"slices"
 )
 
@@ -164,7 +163,7 @@ func checkNewVolume(v *View, x Volume) error {
 		return RefuseID(ErrNotFound, x.Snapshot)
 	case s.State != SnapshotCompleted:
 		return RefuseID(ErrConflict, x.Snapshot)
-	case x.Size < s.Size || x.Lineage != s.Lineage || len(s.Key) > 0 && !bytes.Equal(x.Key, s.Key):
+	case x.Size < s.Size || x.Lineage != s.Lineage || !inheritsKey(x.Key, s.Key):
 		return RefuseID(ErrInvalid, x.ID)
 	}
 	return nil

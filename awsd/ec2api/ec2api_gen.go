@@ -678,7 +678,7 @@ var answered = [...]protocol.Types{
 	{},
 	{},
 	{In: (*ec2.ModifyDefaultCreditSpecificationInput)(nil), Out: (*ec2.ModifyDefaultCreditSpecificationOutput)(nil)},
-	{},
+	{In: (*ec2.ModifyEbsDefaultKmsKeyIdInput)(nil), Out: (*ec2.ModifyEbsDefaultKmsKeyIdOutput)(nil)},
 	{},
 	{},
 	{},
@@ -796,7 +796,7 @@ var answered = [...]protocol.Types{
 	{},
 	{In: (*ec2.RequestSpotInstancesInput)(nil), Out: (*ec2.RequestSpotInstancesOutput)(nil)},
 	{In: (*ec2.ResetAddressAttributeInput)(nil), Out: (*ec2.ResetAddressAttributeOutput)(nil)},
-	{},
+	{In: (*ec2.ResetEbsDefaultKmsKeyIdInput)(nil), Out: (*ec2.ResetEbsDefaultKmsKeyIdOutput)(nil)},
 	{},
 	{In: (*ec2.ResetImageAttributeInput)(nil), Out: (*ec2.ResetImageAttributeOutput)(nil)},
 	{In: (*ec2.ResetInstanceAttributeInput)(nil), Out: (*ec2.ResetInstanceAttributeOutput)(nil)},
@@ -2645,6 +2645,11 @@ func Bind(svc any) protocol.Handlers {
 		protocol.Bind(h, "ModifyDefaultCreditSpecification", s.ModifyDefaultCreditSpecification)
 	}
 	if s, ok := svc.(interface {
+		ModifyEbsDefaultKmsKeyId(context.Context, *principal.Caller, *ec2.ModifyEbsDefaultKmsKeyIdInput) (*ec2.ModifyEbsDefaultKmsKeyIdOutput, error)
+	}); ok {
+		protocol.Bind(h, "ModifyEbsDefaultKmsKeyId", s.ModifyEbsDefaultKmsKeyId)
+	}
+	if s, ok := svc.(interface {
 		ModifyImageAttribute(context.Context, *principal.Caller, *ec2.ModifyImageAttributeInput) (*ec2.ModifyImageAttributeOutput, error)
 	}); ok {
 		protocol.Bind(h, "ModifyImageAttribute", s.ModifyImageAttribute)
@@ -2813,6 +2818,11 @@ func Bind(svc any) protocol.Handlers {
 		ResetAddressAttribute(context.Context, *principal.Caller, *ec2.ResetAddressAttributeInput) (*ec2.ResetAddressAttributeOutput, error)
 	}); ok {
 		protocol.Bind(h, "ResetAddressAttribute", s.ResetAddressAttribute)
+	}
+	if s, ok := svc.(interface {
+		ResetEbsDefaultKmsKeyId(context.Context, *principal.Caller, *ec2.ResetEbsDefaultKmsKeyIdInput) (*ec2.ResetEbsDefaultKmsKeyIdOutput, error)
+	}); ok {
+		protocol.Bind(h, "ResetEbsDefaultKmsKeyId", s.ResetEbsDefaultKmsKeyId)
 	}
 	if s, ok := svc.(interface {
 		ResetImageAttribute(context.Context, *principal.Caller, *ec2.ResetImageAttributeInput) (*ec2.ResetImageAttributeOutput, error)

@@ -19,7 +19,8 @@ type Volume struct {
 	// snapshot that the account does not have.
 	Snapshot            fsm.Snapshot
 	Shape               Shape
-	Encrypted           bool // as the request, the account's settings or the snapshot say
+	Encrypted           bool   // as the request, the account's settings or the snapshot say
+	Key                 string // of KMS, as the request names it
 	DeleteOnTermination bool
 }
 
@@ -85,6 +86,7 @@ func (x *Volume) change(v *fsm.View, ebs *types.EbsBlockDevice, account fsm.Acco
 	x.Shape.IOPS = cmp.Or(ebs.Iops, x.Shape.IOPS)
 	x.Shape.Throughput = cmp.Or(ebs.Throughput, x.Shape.Throughput)
 	x.Encrypted = x.Encrypted || aws.ToBool(ebs.Encrypted)
+	x.Key = aws.ToString(ebs.KmsKeyId)
 	if ebs.DeleteOnTermination != nil {
 		x.DeleteOnTermination = *ebs.DeleteOnTermination
 	}

@@ -88,3 +88,15 @@ func (s *Store) Decrypt(x *fsm.CustomerKey, ciphertext []byte, context string) (
 	}
 	return plain, nil
 }
+
+func (s *Store) openWith(v *fsm.View, account fsm.AccountID, id fsm.CustomerKeyID, use string, sealed []byte) ([]byte, error) {
+	x, ok := fsm.CustomerKeys.Get(v, id)
+	if !ok || x.Account != account {
+		return nil, fmt.Errorf("%w: %s", ErrDeleted, id)
+	}
+	key, err := s.Decrypt(&x, sealed, use)
+	if errors.Is(err, ErrCiphertext) {
+		return nil, fmt.Errorf("%w: the data key of %s does not open", ErrLost, use)
+	}
+	return key, err
+}

@@ -23,6 +23,8 @@ var (
 	ErrNone = errors.New("the account has no key in the key store")
 	// ErrLost means that a key is missing from the key store or does not open. What it encrypts cannot be read.
 	ErrLost = errors.New("a key of the key store is lost or damaged")
+	// ErrDeleted means that the account has deleted a customer key. What it encrypts cannot be read, as the account wanted.
+	ErrDeleted = errors.New("the key of KMS was deleted")
 )
 
 // Group is the control group.
@@ -131,11 +133,20 @@ func (s *Store) box(ring fsm.KeyRing, account fsm.AccountID, number uint32) (*se
 // NewKey draws a data key of size bytes and returns it sealed with the account's latest key. Only Open with the same use opens it. It
 // returns ErrNone if the account has no key.
 func (s *Store) NewKey(v *fsm.View, account fsm.AccountID, use string, size int) ([]byte, error) {
+	key, err := s.Draw(size)
+	if err != nil {
+		return nil, err
+	}
+	return s.Seal(v, account, use, key)
+}
+
+// Draw returns a new data key of size bytes, in the clear.
+func (s *Store) Draw(size int) ([]byte, error) {
 	key := make([]byte, size)
 	if _, err := io.ReadFull(s.cfg.Rand, key); err != nil {
 		return nil, fmt.Errorf("draw a data key: %w", err)
 	}
-	return s.Seal(v, account, use, key)
+	return key, nil
 }
 
 // Seal is like NewKey, for a data key that there is already.
@@ -157,7 +168,13 @@ func (s *Store) Seal(v *fsm.View, account fsm.AccountID, use string, key []byte)
 }
 
 // Open returns a data key. It returns ErrLost if the account's key is missing, or if the sealed key is damaged or for another use.
+//
+// It also opens what Encrypt has sealed with a customer key of the account, even a disabled one, so that a volume in use survives the
+// restart of its node. It returns ErrDeleted if that key is gone.
 func (s *Store) Open(v *fsm.View, account fsm.AccountID, use string, sealed []byte) ([]byte, error) {
+	if id, ok := fsm.KeyOf(sealed); ok {
+		return s.openWith(v, account, id, use, sealed)
+	}
 	if len(sealed) < headSize || sealed[0] != format {
 		return nil, fmt.Errorf("%w: the data key of %s is malformed", ErrLost, use)
 	}
@@ -173,8 +190,11 @@ func (s *Store) Open(v *fsm.View, account fsm.AccountID, use string, sealed []by
 	return key, nil
 }
 
-// SealAgain seals a data key with the account's latest key. It returns nil if that has sealed it already.
+// SealAgain seals a data key with the account's latest key. It returns nil if that has sealed it already, or a customer key has.
 func (s *Store) SealAgain(v *fsm.View, account fsm.AccountID, use string, sealed []byte) ([]byte, error) {
+	if _, ok := fsm.KeyOf(sealed); ok {
+		return nil, nil
+	}
 	ring, _ := fsm.KeyRings.Get(v, account)
 	if n := len(ring.Versions); n > 0 && len(sealed) >= headSize && binary.BigEndian.Uint32(sealed[1:]) == ring.Versions[n-1].Number {
 		return nil, nil

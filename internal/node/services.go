@@ -303,13 +303,16 @@ func (n *Node) may(operation string) func(ctx context.Context, c *principal.Call
 	}
 }
 
-// mayUseKey returns a function that tells whether a caller may use a key of KMS for an object.
+// mayUseKey returns a function that tells whether a caller may use a key of KMS for an object or a volume.
 func (n *Node) mayUseKey() func(ctx context.Context, c *principal.Caller, operation, key string) (bool, error) {
 	service, needs := kmsapi.API().Service, actions.New(n.cfg.Region, n.control.View).Access("kms")
 	return func(ctx context.Context, c *principal.Caller, operation, key string) (bool, error) {
 		var input any = &awskms.DecryptInput{KeyId: &key}
-		if operation == "GenerateDataKey" {
+		switch operation {
+		case "GenerateDataKey":
 			input = &awskms.GenerateDataKeyInput{KeyId: &key}
+		case "GenerateDataKeyWithoutPlaintext":
+			input = &awskms.GenerateDataKeyWithoutPlaintextInput{KeyId: &key}
 		}
 		err := n.who.authorizer.Authorize(ctx, service, c, needs(c, operation, input))
 		if no := (*protocol.Error)(nil); errors.As(err, &no) {

@@ -1,0 +1,253 @@
+package ec2
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"hive/awsd/protocol"
+	"hive/ec2/base"
+	"hive/fsm"
+	"hive/iam/principal"
+)
+
+// Keys is the key store, as this package needs it.
+type Keys interface {
+	// Create makes the first key of an account, unless it has one.
+	Create(ctx context.Context, account fsm.AccountID) error
+	// Draw returns a new data key of size bytes, in the clear.
+	Draw(size int) ([]byte, error)
+	// Seal seals a data key with the account's own key, which must exist. Encrypt seals one with a key of KMS. Open opens both.
+	Seal(v *fsm.View, account fsm.AccountID, use string, key []byte) ([]byte, error)
+	Encrypt(x *fsm.CustomerKey, key []byte, use string) ([]byte, error)
+	Open(v *fsm.View, account fsm.AccountID, use string, sealed []byte) ([]byte, error)
+}
+
+// defaultKey is the name that AWS gives to the key which it manages for the volumes of an account. Here it is the account's key ring.
+const defaultKey = "alias/aws/ebs"
+
+// Operations of KMS that a caller must be allowed: to seal the key of new data, and to get at data that exist.
+const (
+	kmsSeal = "GenerateDataKeyWithoutPlaintext"
+	kmsOpen = "Decrypt"
+)
+
+// keyUser is a request that may need keys. A decision cannot make a key or ask the authorizer, because it runs inside a view. So it
+// ends with an error that says what it lacks, and withKeys sees to that and repeats it.
+type keyUser struct {
+	account fsm.AccountID
+	caller  *principal.Caller // nil for Hive's own work for the account
+	dry     bool              // no key is to be made
+	allowed map[keyUse]bool
+}
+
+func keyUserOf(c *principal.Caller, dry *bool) *keyUser {
+	return &keyUser{account: base.Account(c), caller: c, dry: aws.ToBool(dry)}
+}
+
+// keyUse is an operation of KMS on a key. As an error, it means that nobody has asked yet whether the caller may.
+type keyUse struct {
+	key       fsm.CustomerKeyID
+	operation string
+}
+
+func (k keyUse) Error() string { return "kms:" + k.operation + " is not authorized yet" }
+
+// errNoKey means that the account needs its first key.
+var errNoKey = errors.New("the account has no key to encrypt with")
+
+// withKeys runs decide until it has the keys and permissions that it needs.
+func (s *Service) withKeys(ctx context.Context, u *keyUser, decide func() error) error {
+	for created := false; ; {
+		var use keyUse
+		err := decide()
+		switch {
+		case errors.As(err, &use):
+			err = s.authorizeKey(ctx, u, use)
+		case !errors.Is(err, errNoKey) || created:
+			return err
+		case s.cfg.Keys == nil:
+			return base.Bad(base.CodeUnsupported, "Encrypted volumes are not supported: this node has no key store.")
+		default:
+			created, err = true, s.cfg.Keys.Create(ctx, u.account)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (s *Service) authorizeKey(ctx context.Context, u *keyUser, use keyUse) error {
+	arn := s.customerKeyARN(u.account, use.key)
+	may, err := s.cfg.MayUseKey(ctx, u.caller, use.operation, arn)
+	if err != nil {
+		return err
+	}
+	if !may {
+		return protocol.Errorf(http.StatusForbidden, "UnauthorizedOperation",
+			"You are not authorized to perform this operation. It needs the permission kms:%s on %s.", use.operation, arn)
+	}
+	if u.allowed == nil {
+		u.allowed = map[keyUse]bool{}
+	}
+	u.allowed[use] = true
+	return nil
+}
+
+// usableKey returns a key of KMS if it is enabled and the caller may use it.
+func (s *Service) usableKey(v *fsm.View, u *keyUser, use keyUse) (*fsm.CustomerKey, error) {
+	x, ok := fsm.CustomerKeys.Get(v, use.key)
+	state := ""
+	switch {
+	case !ok:
+		state = "deleted. What it has encrypted cannot be read"
+	case x.Deletion != 0:
+		state = "pending deletion. Cancel that and enable it"
+	case x.Disabled:
+		state = "disabled. Enable it"
+	case u.caller != nil && !u.allowed[use]:
+		return nil, use
+	default:
+		return &x, nil
+	}
+	return nil, base.Bad("CustomerKeyHasBeenRevoked", "The KMS key cannot be accessed: %s is %s.", s.customerKeyARN(u.account, use.key), state)
+}
+
+// mayOpen refuses a request that gets at encrypted data, unless their key is usable.
+func (s *Service) mayOpen(v *fsm.View, u *keyUser, sealed []byte) error {
+	id, ok := fsm.KeyOf(sealed)
+	if !ok {
+		return nil
+	}
+	_, err := s.usableKey(v, u, keyUse{id, kmsOpen})
+	return err
+}
+
+// mayStart refuses the start of instances if the key of one of their volumes is not usable.
+func (s *Service) mayStart(ctx context.Context, c *principal.Caller, ids []string) error {
+	keys := keyUserOf(c, nil)
+	return s.withKeys(ctx, keys, func() error {
+		return s.Steps.Read(ctx, func(v *fsm.View) error {
+			for _, id := range ids {
+				i, _ := fsm.Instances.Get(v, fsm.InstanceID(id))
+				if i.Account != keys.account || i.State != fsm.InstanceStopped {
+					continue
+				}
+				for _, x := range fsm.VolumesOf(v, i.ID) {
+					if err := s.mayOpen(v, keys, x.Key); err != nil {
+						return err
+					}
+				}
+			}
+			return nil
+		})
+	})
+}
+
+// keyNamed returns the key of KMS that a request names by its id, an alias, or the ARN of either. "" is the account's key ring.
+func (s *Service) keyNamed(v *fsm.View, account fsm.AccountID, name string) (fsm.CustomerKeyID, error) {
+	if name == defaultKey || strings.HasSuffix(name, ":"+defaultKey) {
+		return "", nil
+	}
+	x, ok := fsm.FindCustomerKey(v, account, name)
+	if !ok {
+		return "", base.Invalid("The account has no KMS key '%s'. Give the id, an alias or the ARN of one of its keys.", name)
+	}
+	return x.ID, nil
+}
+
+// keyWish is what a request says about the encryption of new data.
+type keyWish struct {
+	encrypted bool
+	key       string // as the request names it; "" for the source's, or else the account's default
+}
+
+func keyWishOf(encrypted *bool, key *string) keyWish {
+	return keyWish{aws.ToBool(encrypted), aws.ToString(key)}
+}
+
+// check refuses a key without encryption.
+func (w keyWish) check() error {
+	if w.key != "" && !w.encrypted {
+		return base.Bad("InvalidParameterDependency", "The parameter KmsKeyId requires the parameter Encrypted to be set.")
+	}
+	return nil
+}
+
+// encrypt gives a new volume the key of its data if it is encrypted: because the request says so, because the account's settings do, or
+// because its snapshot is. It is the last step of a decision, so that a request which is refused makes no key.
+func (s *Service) encrypt(v *fsm.View, u *keyUser, x *fsm.Volume, wish keyWish) (err error) {
+	if from, ok := fsm.Snapshots.Get(v, x.Snapshot); ok && len(from.Key) > 0 {
+		x.Key, err = s.inheritKey(v, u, from, wish)
+		return err
+	}
+	settings, _ := fsm.EBSSettingsOf.Get(v, u.account)
+	if !wish.encrypted && !settings.Encrypt {
+		return nil
+	}
+	with := settings.Key
+	if wish.key != "" {
+		if with, err = s.keyNamed(v, u.account, wish.key); err != nil {
+			return err
+		}
+	}
+	x.Key, err = s.sealKey(v, u, with, x.Lineage, func() ([]byte, error) { return s.cfg.Keys.Draw(fsm.VolumeKeySize) })
+	return err
+}
+
+// inheritKey returns the sealed key of what is made of an encrypted snapshot. They share their data, and so its key. The request can have
+// another key seal it.
+func (s *Service) inheritKey(v *fsm.View, u *keyUser, from fsm.Snapshot, wish keyWish) ([]byte, error) {
+	if err := s.mayOpen(v, u, from.Key); err != nil || wish.key == "" {
+		return from.Key, err
+	}
+	with, err := s.keyNamed(v, u.account, wish.key)
+	if has, _ := fsm.KeyOf(from.Key); err != nil || with == has {
+		return from.Key, err
+	}
+	return s.sealKey(v, u, with, from.Lineage, func() ([]byte, error) {
+		return s.cfg.Keys.Open(v, from.Account, fsm.VolumeKeyUse(from.Lineage), from.Key)
+	})
+}
+
+// sealKey seals a data key of a lineage with a key of KMS, or with the account's key ring if with is "".
+func (s *Service) sealKey(v *fsm.View, u *keyUser, with fsm.CustomerKeyID, lineage string, dataKey func() ([]byte, error)) (_ []byte, err error) {
+	var customer *fsm.CustomerKey
+	if with != "" {
+		if customer, err = s.usableKey(v, u, keyUse{with, kmsSeal}); err != nil {
+			return nil, err
+		}
+	}
+	if u.dry {
+		return nil, nil
+	}
+	if s.cfg.Keys == nil || customer == nil && !fsm.KeyRings.Has(v, u.account) {
+		return nil, errNoKey
+	}
+	key, err := dataKey()
+	if err != nil {
+		return nil, err
+	}
+	if customer != nil {
+		return s.cfg.Keys.Encrypt(customer, key, fsm.VolumeKeyUse(lineage))
+	}
+	return s.cfg.Keys.Seal(v, u.account, fsm.VolumeKeyUse(lineage), key)
+}
+
+func (s *Service) customerKeyARN(account fsm.AccountID, id fsm.CustomerKeyID) string {
+	return "arn:aws:kms:" + s.Region + ":" + string(account) + ":key/" + string(id)
+}
+
+// keyARN returns the name of the key that seals a data key, or nil for data that is not encrypted.
+func (s *Service) keyARN(account fsm.AccountID, sealed []byte) *string {
+	if len(sealed) == 0 {
+		return nil
+	}
+	if id, ok := fsm.KeyOf(sealed); ok {
+		return aws.String(s.customerKeyARN(account, id))
+	}
+	return aws.String("arn:aws:kms:" + s.Region + ":" + string(account) + ":" + defaultKey)
+}
