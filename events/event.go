@@ -65,11 +65,12 @@ func accountName(id fsm.AccountID) string {
 	return string(id)
 }
 
-// placed returns the details of a notice. An ARN that is also one of its resources has the region there too.
+// placed returns the details of a notice. An ARN that is also one of its resources has the region there too, and so has the volume
+// of a snapshot. Other details may be users' text.
 func (r Realm) placed(n fsm.Noticed) map[string]string {
 	out := maps.Clone(n.Detail)
 	for key, value := range out {
-		if slices.Contains(n.Resources, value) {
+		if slices.Contains(n.Resources, value) || n.DetailType == "EBS Snapshot Notification" && key == "source" {
 			out[key] = r.place(value)
 		}
 	}

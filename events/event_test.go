@@ -102,3 +102,14 @@ func TestTheIDOfAnEventTellsItFromAllOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestTheVolumeOfASnapshotIsInTheRegion(t *testing.T) {
+	e := realm.Event("control", fsm.Noticed{Notice: fsm.Notice{
+		Source: "aws.ec2", DetailType: "EBS Snapshot Notification", Account: alice,
+		Detail: map[string]string{"source": "arn:aws:ec2:REGION:111111111111:volume/vol-1"},
+	}})
+	got, err := json.Marshal(e.Detail)
+	if want := `{"source":"arn:aws:ec2:eu-1:111111111111:volume/vol-1"}`; err != nil || string(got) != want {
+		t.Errorf("%s, %v", got, err)
+	}
+}
