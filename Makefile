@@ -14,7 +14,7 @@ help:
 	@echo "make race      every Go test under the race detector"
 	@echo "make lint      formatting, vet, staticcheck, import rules, generated code, known vulnerabilities"
 	@echo "make generate  write the generated code and pages again"
-	@echo "make clients   S3 as rclone, restic, s3cmd, s3fs, duplicity, boto3 and the aws CLI use it; Auto Scaling, load balancers and lifecycle policies as Terraform does; images as Packer makes them"
+	@echo "make clients   S3 as rclone, restic, s3cmd, s3fs, duplicity, boto3 and the aws CLI use it; instances, volumes, Auto Scaling, load balancers and more as Terraform does; images as Packer makes them"
 	@echo "make bench     the tables of docs/benchmarks.md, measured here; some of them need root"
 	@echo "make guest     the tiny image that tests and the demo boot; prints its path (kept in .tools/guest)"
 	@echo "make guest-debian  the same with systemd, cloud-init and sshd; takes minutes, and root"
@@ -75,7 +75,7 @@ generate:
 clients:
 	@test/scripts/install.sh test
 	@test/scripts/install.sh clients
-	go test -buildvcs=false -count=1 -tags=clients -run='^TestThreeNodes$$/^S3By|^TestS3ByMoreClients$$|^TestTerraform|^TestPacker' -v ./test
+	go test -buildvcs=false -count=1 -tags=clients -timeout=30m -run='^TestThreeNodes$$/^S3By|^TestS3ByMoreClients$$|^TestTerraform|^TestPacker' -v ./test
 
 bench:
 	@test/scripts/install.sh bench

@@ -22,6 +22,11 @@ func TestTerraformLoadBalancers(t *testing.T) {
 	terraformedInstances(t, "balancing.tf", "port=80", "port=81")
 }
 
+// TestTerraformCompute has it do the same with instances, volumes, snapshots and images.
+func TestTerraformCompute(t *testing.T) {
+	terraformedInstances(t, "compute.tf", "round=1", "round=2")
+}
+
 // terraformedInstances is like terraformed, where instances can run.
 func terraformedInstances(t *testing.T, name string, variables ...string) {
 	t.Helper()
