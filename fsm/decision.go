@@ -63,6 +63,7 @@ var decided = func() map[string]*plainTable {
 		TargetHealths.plain(),
 		BackupPlans.plain(),
 		clusters.plain(), KeyRotations.plain(), Tokens.plain(), HostLeases.plain(), VariablesOf.plain(),
+		TPMs.plain(),
 	} {
 		out[t.table] = t
 	}

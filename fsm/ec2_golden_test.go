@@ -30,12 +30,14 @@ var ec2Golden = func() []Command {
 
 // added lists fields that records got after the first release. Commands of that time never write them, so their bytes are without them.
 var added = map[string][]string{
-	"Instance":        {"Unstopped", "NameA", "NameAAAA", "NamedByID", "Detailed", "StaysDown", "PlacementGroup", "Partition", "CapacityReservation", "CapacityPreference", "CapacityTarget", "Standard"},
+	"Instance":        {"Unstopped", "NameA", "NameAAAA", "NamedByID", "Detailed", "StaysDown", "PlacementGroup", "Partition", "CapacityReservation", "CapacityPreference", "CapacityTarget", "Standard", "TPM", "SecureBoot", "GPUs", "Devices"},
+	"NodeCapacity":    {"GPUs"},
+	"ModifyInstance":  {"GPUs"},
 	"MetadataOptions": {"Six"},
 	"RegisterImage":   {"Copy"},
 	"BlockMapping":    {"Encrypted"},
 	"ImportTask":      {"More"},
-	"Image":           {"Deprecated", "Disabled", "Protection", "ProtectedUntil", "CopyOf"},
+	"Image":           {"Deprecated", "Disabled", "Protection", "ProtectedUntil", "CopyOf", "TPM", "Variables"},
 	"VPC":             {"NoDNS", "Metrics", "Tenancy", "Blocks", "Online", "DHCP", "Six"},
 	"Subnet":          {"PublicOnLaunch", "Six", "SixOnCreate", "NameA", "NameAAAA", "NamedByID"},
 	"SecurityGroup":   {"Ruled"},

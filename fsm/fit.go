@@ -14,4 +14,5 @@ type Fits struct {
 	StaysDown bool       `json:"stays_down"` // it does not start on another node when its own is lost
 	Absent    bool       `json:"absent"`     // its node is lost
 	Nodes     []Fit      `json:"nodes"`
+	GPUs      []string   `json:"gpus,omitempty"` // PCI addresses of those that it has on its node
 }

@@ -47,6 +47,8 @@ type Image struct {
 	Protection     string  `cbor:"18,keyasint,omitempty"`
 	ProtectedUntil int64   `cbor:"19,keyasint,omitempty"` // Unix ms
 	CopyOf         ImageID `cbor:"20,keyasint,omitempty"` // CopyImage: the original
+	TPM            bool    `cbor:"30,keyasint,omitempty"` // TpmSupport v2.0
+	Variables      []byte  `cbor:"31,keyasint,omitempty"` // UefiData: the first UEFI variables of its instances, in EC2's format
 }
 
 // LaunchedByAll is the value of the index ByLauncher for images that every account may launch.

@@ -102,6 +102,12 @@ type Instance struct {
 	CapacityTarget      CapacityReservationID `cbor:"52,keyasint,omitempty"` // the only one that it uses
 
 	Standard bool `cbor:"53,keyasint,omitempty"` // it tells of standard CPU credits, not of unlimited ones
+
+	TPM bool `cbor:"54,keyasint,omitempty"` // it has one; see TPMs
+	// SecureBoot says that its image had UEFI variables. So it has the firmware that enforces Secure Boot once keys are enrolled.
+	SecureBoot bool     `cbor:"55,keyasint,omitempty"`
+	GPUs       int      `cbor:"56,keyasint,omitempty"` // how many its type has
+	Devices    []string `cbor:"57,keyasint,omitempty"` // PCI addresses of the GPUs that this start has on its node; see ClaimGPUs
 }
 
 // ResolvesByID reports whether the name with the instance's id has an A record.
@@ -145,7 +151,8 @@ type NodeUse struct {
 type NodeCapacity struct {
 	Node   NodeID `cbor:"1,keyasint"`
 	VCPUs  int    `cbor:"2,keyasint"`
-	Memory int64  `cbor:"3,keyasint"` // MiB
+	Memory int64  `cbor:"3,keyasint"`           // MiB
+	GPUs   int    `cbor:"4,keyasint,omitempty"` // for the type of the instances in question
 }
 
 // Tables of the control group about instances.
@@ -215,6 +222,9 @@ func checkCapacity(v *View, capacity []NodeCapacity, instances ...Instance) erro
 	}
 	if len(need) > 0 {
 		return Errorf(ErrInvalid, "capacity")
+	}
+	if err := checkGPUs(v, capacity, instances); err != nil {
+		return err
 	}
 	if err := checkHeld(v, instances); err != nil {
 		return err
@@ -307,6 +317,7 @@ func (c *LaunchInstances) Record(w *Writer) {
 		takeHeld(w, i)
 		Instances.Put(w, i.ID, i)
 		use(w, i, 1)
+		giveFirstVariables(w, i)
 	}
 	for _, n := range c.Interfaces {
 		Interfaces.Put(w, n.ID, n)
@@ -398,6 +409,7 @@ type ModifyInstance struct {
 	OnShutdown string          `cbor:"8,keyasint,omitempty"`
 	Protected  bool            `cbor:"9,keyasint,omitempty"`
 	Metadata   MetadataOptions `cbor:"10,keyasint"`
+	GPUs       int             `cbor:"11,keyasint,omitempty"` // of Type, if that changes
 }
 
 // Check refuses an instance that the account does not have (ErrNotFound), that was changed since (ErrConflict), or that
@@ -417,6 +429,9 @@ func (c *ModifyInstance) Check(v *View) error {
 
 func (c *ModifyInstance) Record(w *Writer) {
 	i, _ := Instances.Get(&w.View, c.ID)
+	if c.Type != i.Type {
+		i.GPUs = c.GPUs
+	}
 	i.Type, i.VCPUs, i.Memory, i.UserData = c.Type, c.VCPUs, c.Memory, c.UserData
 	i.OnShutdown, i.Protected, i.Metadata = c.OnShutdown, c.Protected, c.Metadata
 	Instances.Put(w, c.ID, i)

@@ -86,7 +86,7 @@ func (c *StartInstance) Record(w *Writer) {
 
 // startAgain begins another start of an instance on its node, under new generations of its volumes.
 func startAgain(w *Writer, i Instance, now int64) {
-	i.Force = false
+	i.Force, i.Devices = false, nil
 	i.Boot++
 	i.enter(InstancePending, Reason{}, "", now)
 	Instances.Put(w, i.ID, i)
@@ -168,6 +168,7 @@ func end(w *Writer, i Instance) {
 	}
 	releaseInterfaces(w, i.ID)
 	Recoveries.Delete(w, i.ID)
+	TPMs.Delete(w, i.ID)
 }
 
 // ObserveInstance reports the state of an instance as its node saw it. For a node that is lost and fenced, the cluster
@@ -212,7 +213,7 @@ func (c *ObserveInstance) Record(w *Writer) {
 	} else {
 		use(w, i, -1)
 		returnHeld(w, &i)
-		i.Accel = ""
+		i.Accel, i.Devices = "", nil
 		settleVolumes(w, i)
 		takeBackLent(w, i.ID)
 		settleInterfaces(w, i.ID)

@@ -103,6 +103,9 @@ var sealedTables = []sealedTable{
 		return []SealedValue{{Value: &x.Token, Context: ScrapeTokenContext}}
 	}),
 	sealedIn(&BackupPlans, func(x *BackupPlan) []SealedValue { return []SealedValue{{Value: &x.To.Secret, Context: BackupSecret}} }),
+	sealedBy(&TPMs, func(id InstanceID, x *TPM) []SealedValue {
+		return []SealedValue{{Value: &x.State, Context: TPMContext(id)}}
+	}),
 	sealedBy(&KeyRings, func(account AccountID, x *KeyRing) (out []SealedValue) {
 		for i := range x.Versions {
 			out = append(out, SealedValue{Value: &x.Versions[i].Sealed, Context: AccountKeyContext(account, x.Versions[i].Number)})
