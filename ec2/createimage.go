@@ -108,7 +108,7 @@ func (s *Service) imageOfInstance(ctx context.Context, c *principal.Caller, id f
 		from, _ := fsm.Images.Get(v, i.Image)
 		image = fsm.Image{
 			Account: base.Account(c), Name: name, Arch: i.Arch, BootMode: i.BootMode, RootDevice: i.RootDevice, Source: id, TokensOnly: from.TokensOnly,
-			NoENA: from.NoENA,
+			NoENA: from.NoENA, TPM: i.TPM,
 		}
 		return errImageName(v, image.Account, name)
 	})

@@ -40,6 +40,7 @@ type NodeInfo struct {
 	VCPUs     int      // that instances can have
 	MemoryMiB int64    // that instances can have
 	Archs     []string // that its guests can have; none means x86_64 alone
+	TPM       bool     // its guests can have one
 }
 
 // hosts tells whether instances can be started on the node.

@@ -74,6 +74,7 @@ func newEveryRig(t *testing.T) *everyRig {
 		r.Must(&fsm.CreateInstanceProfile{Profile: fsm.InstanceProfile{Account: ec2test.AliceID, ID: fsm.EntityID("AIPAALICE" + string(rune('1'+i))), Name: name, Path: "/", Created: 1}})
 	}
 	r.running, r.stopped = r.instance(fsm.InstanceRunning), r.instance(fsm.InstanceStopped)
+	r.giveTPM(r.running)
 	r.volume, r.attached = r.storageRig.volume(1), r.storageRig.volume(1)
 	r.snapshot = r.blocks(map[int64]byte{0: 1})
 	r.attach(r.attached, r.running)
@@ -239,6 +240,7 @@ func (r *everyRig) requests() []any {
 		&sdk.DetachVolumeInput{VolumeId: &r.attached},
 		&sdk.DisassociateIamInstanceProfileInput{AssociationId: &r.tie},
 		&sdk.GetConsoleOutputInput{InstanceId: &r.running},
+		&sdk.GetInstanceTpmEkPubInput{InstanceId: &r.running, KeyType: types.EkPubKeyTypeRsa2048, KeyFormat: types.EkPubKeyFormatDer},
 		&sdk.GetInstanceUefiDataInput{InstanceId: &r.running},
 		requirements(types.InstanceRequirementsRequest{}),
 		&sdk.GetConsoleScreenshotInput{InstanceId: &r.running, WakeUp: aws.Bool(true)},

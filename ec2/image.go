@@ -140,6 +140,7 @@ var imageFilters = operation.Filters[imageRow]{
 		"state-reason-code":                func(imageRow) []string { return nil },
 		"state-reason-message":             func(imageRow) []string { return nil },
 		"sriov-net-support":                func(imageRow) []string { return base.One("simple") },
+		"tpm-support":                      func(r imageRow) []string { return base.One(tpmSupport(r.TPM)) },
 		"virtualization-type":              func(imageRow) []string { return base.One(types.VirtualizationTypeHvm) },
 	},
 	Tags: func(r imageRow) []fsm.Tag { return r.tags },
@@ -217,8 +218,9 @@ func imageOut(r imageRow) types.Image {
 		State: r.state, Public: aws.Bool(r.Public), Architecture: types.ArchitectureValues(r.Arch), ImageType: types.ImageTypeValuesMachine,
 		CreationDate: aws.String(base.Time(r.Created).Format("2006-01-02T15:04:05.000Z")), EnaSupport: aws.Bool(!r.NoENA), Hypervisor: types.HypervisorTypeXen, SriovNetSupport: aws.String("simple"),
 		RootDeviceName: aws.String(r.RootDevice), RootDeviceType: types.DeviceTypeEbs, VirtualizationType: types.VirtualizationTypeHvm,
-		BootMode: types.BootModeValues(r.BootMode), ImdsSupport: types.ImdsSupportValues(r.imds()), PlatformDetails: aws.String("Linux/UNIX"),
-		UsageOperation: aws.String("RunInstances"), Tags: base.TagsHeld(r.tags), BlockDeviceMappings: make([]types.BlockDeviceMapping, 0, len(r.Mappings)),
+		BootMode: types.BootModeValues(r.BootMode), ImdsSupport: types.ImdsSupportValues(r.imds()), TpmSupport: types.TpmSupportValues(tpmSupport(r.TPM)),
+		PlatformDetails: aws.String("Linux/UNIX"),
+		UsageOperation:  aws.String("RunInstances"), Tags: base.TagsHeld(r.tags), BlockDeviceMappings: make([]types.BlockDeviceMapping, 0, len(r.Mappings)),
 	}
 	if r.Description != "" {
 		out.Description = aws.String(r.Description)

@@ -174,6 +174,9 @@ func (s *Service) instanceOut(r instanceRow) types.Instance {
 		State: stateOut(r.State), StateReason: r.reason(), StateTransitionReason: aws.String(r.Transition), Tags: base.TagsHeld(r.tags),
 		VirtualizationType: types.VirtualizationTypeHvm,
 	}
+	if r.TPM {
+		out.TpmSupport = aws.String(tpmSupport(true))
+	}
 	if r.KeyName != "" {
 		out.KeyName = aws.String(r.KeyName)
 	}

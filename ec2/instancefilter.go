@@ -86,7 +86,7 @@ func (s *Service) instanceFilters() operation.Filters[instanceRow] {
 		"state-reason-message":        func(r instanceRow) []string { return base.One(r.Reason.Message) },
 		"subnet-id":                   func(r instanceRow) []string { return r.networked(string(r.Subnet)) },
 		"tenancy":                     func(instanceRow) []string { return base.One("default") },
-		"tpm-support":                 base.None[instanceRow],
+		"tpm-support":                 func(r instanceRow) []string { return base.One(tpmSupport(r.TPM)) },
 		"usage-operation":             func(instanceRow) []string { return base.One("RunInstances") },
 		"usage-operation-update-time": func(r instanceRow) []string { return base.Moment(r.Created) },
 		"virtualization-type":         func(instanceRow) []string { return base.One("hvm") },

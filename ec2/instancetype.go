@@ -19,14 +19,24 @@ import (
 // runnable are the types whose architecture a member's guests can have.
 func (s *Service) runnable() []instanceType {
 	nodes := s.cfg.Nodes()
-	return slices.DeleteFunc(slices.Clone(instanceTypes), func(t instanceType) bool {
-		return !slices.ContainsFunc(nodes, func(n NodeInfo) bool { return n.runs(t.Arch) && slices.Contains(n.Caps, CapEC2) })
-	})
+	var out []instanceType
+	for _, t := range instanceTypes {
+		if slices.ContainsFunc(nodes, t.runsOn) {
+			t.TPM = slices.ContainsFunc(nodes, func(n NodeInfo) bool { return n.TPM && t.runsOn(n) })
+			out = append(out, t)
+		}
+	}
+	return out
+}
+
+// runsOn tells whether a node runs instances of the type, if it is large enough.
+func (t instanceType) runsOn(n NodeInfo) bool {
+	return slices.Contains(n.Caps, CapEC2) && n.runs(t.Arch)
 }
 
 // fits tells whether a node that was empty could run an instance of the type.
 func (n NodeInfo) fits(t instanceType) bool {
-	return slices.Contains(n.Caps, CapEC2) && n.runs(t.Arch) && n.VCPUs >= t.VCPUs && n.MemoryMiB >= t.Memory
+	return t.runsOn(n) && n.VCPUs >= t.VCPUs && n.MemoryMiB >= t.Memory
 }
 
 func (t instanceType) cores() int { return t.VCPUs / t.Threads }
@@ -88,8 +98,8 @@ var typeFilters = operation.Filters[instanceType]{Names: map[string]func(instanc
 	"network-info.maximum-network-interfaces":                 func(t instanceType) []string { return base.Number(network.LimitOf(t.Name).Interfaces) },
 	"network-info.network-performance":                        func(instanceType) []string { return base.One(networkPerformance) },
 	"nitro-enclaves-support":                                  func(instanceType) []string { return base.One(types.NitroEnclavesSupportUnsupported) },
-	"nitro-tpm-info.supported-versions":                       base.None[instanceType],
-	"nitro-tpm-support":                                       func(instanceType) []string { return base.One(types.NitroTpmSupportUnsupported) },
+	"nitro-tpm-info.supported-versions":                       instanceType.tpmVersions,
+	"nitro-tpm-support":                                       func(t instanceType) []string { return base.One(t.nitroTPM()) },
 	"processor-info.supported-architecture":                   func(t instanceType) []string { return base.One(t.Arch) },
 	"processor-info.supported-features":                       base.None[instanceType],
 	"processor-info.sustained-clock-speed-in-ghz":             base.None[instanceType],
@@ -171,7 +181,7 @@ func typeOut(t instanceType) types.InstanceTypeInfo {
 			Ipv4AddressesPerInterface: aws.Int32(int32(limit.Addresses)), Ipv6AddressesPerInterface: aws.Int32(int32(limit.Addresses)), Ipv6Supported: aws.Bool(true),
 			MaximumNetworkCards: aws.Int32(1), MaximumNetworkInterfaces: aws.Int32(int32(limit.Interfaces)), DefaultNetworkCardIndex: aws.Int32(0),
 		},
-		NitroEnclavesSupport: types.NitroEnclavesSupportUnsupported, NitroTpmSupport: types.NitroTpmSupportUnsupported,
+		NitroEnclavesSupport: types.NitroEnclavesSupportUnsupported, NitroTpmSupport: t.nitroTPM(), NitroTpmInfo: t.tpmInfo(),
 		PlacementGroupInfo:           &types.PlacementGroupInfo{SupportedStrategies: types.PlacementGroupStrategy("").Values()},
 		ProcessorInfo:                &types.ProcessorInfo{SupportedArchitectures: []types.ArchitectureType{types.ArchitectureType(t.Arch)}},
 		SupportedBootModes:           t.bootModes(),

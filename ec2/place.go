@@ -16,6 +16,7 @@ type demand struct {
 	vcpus  int
 	memory int64 // MiB
 	arch   string
+	tpm    bool
 	zones  []string // that it may be in
 	with   company  // its placement group
 
@@ -64,11 +65,24 @@ func place(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want demand, n i
 // hostsFor returns the nodes that can have such instances at all.
 func hostsFor(nodes []NodeInfo, want demand) (out []NodeInfo) {
 	for _, node := range nodes {
-		if node.hosts() && node.runs(want.arch) && slices.Contains(want.zones, node.Zone) {
+		if node.hosts() && node.runs(want.arch) && node.lacks(want) == "" && slices.Contains(want.zones, node.Zone) {
 			out = append(out, node)
 		}
 	}
 	return out
+}
+
+// lacks returns what a node would need for such instances besides their architecture and room, as in "NODE has no swtpm", or "".
+func (n NodeInfo) lacks(want demand) string {
+	if want.tpm && !n.TPM {
+		return "has no swtpm for the instance's TPM (install it there, and start the daemon again)"
+	}
+	return ""
+}
+
+// demandOf returns what an instance needs of any node.
+func demandOf(i fsm.Instance) demand {
+	return demand{vcpus: i.VCPUs, memory: i.Memory, arch: i.Arch, tpm: i.TPM}
 }
 
 // remembered asks used once for each node.

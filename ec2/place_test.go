@@ -25,12 +25,12 @@ func TestPlacementGoesWhereMostMemoryIsFree(t *testing.T) {
 		n    int
 		on   []fsm.NodeID
 	}{
-		{"the roomiest first", demand{1, 1024, archX86, []string{"a", "b"}, company{}, reserved{}}, 1, []fsm.NodeID{"n-3"}},
-		{"the zone is honoured", demand{1, 1024, archX86, []string{"a"}, company{}, reserved{}}, 1, []fsm.NodeID{"n-2"}},
-		{"spreading, until all is given", demand{2, 4096, archX86, []string{"a"}, company{}, reserved{}}, 9, []fsm.NodeID{"n-2", "n-1", "n-2"}},
-		{"as many vCPUs as there are", demand{4, 512, archX86, []string{"b"}, company{}, reserved{}}, 1, nil},
-		{"the architecture", demand{1, 512, archARM, []string{"a", "b"}, company{}, reserved{}}, 1, []fsm.NodeID{"n-arm"}},
-		{"no such zone", demand{1, 512, archX86, []string{"c"}, company{}, reserved{}}, 1, nil},
+		{"the roomiest first", demand{vcpus: 1, memory: 1024, arch: archX86, zones: []string{"a", "b"}}, 1, []fsm.NodeID{"n-3"}},
+		{"the zone is honoured", demand{vcpus: 1, memory: 1024, arch: archX86, zones: []string{"a"}}, 1, []fsm.NodeID{"n-2"}},
+		{"spreading, until all is given", demand{vcpus: 2, memory: 4096, arch: archX86, zones: []string{"a"}}, 9, []fsm.NodeID{"n-2", "n-1", "n-2"}},
+		{"as many vCPUs as there are", demand{vcpus: 4, memory: 512, arch: archX86, zones: []string{"b"}}, 1, nil},
+		{"the architecture", demand{vcpus: 1, memory: 512, arch: archARM, zones: []string{"a", "b"}}, 1, []fsm.NodeID{"n-arm"}},
+		{"no such zone", demand{vcpus: 1, memory: 512, arch: archX86, zones: []string{"c"}}, 1, nil},
 	} {
 		var got []fsm.NodeID
 		for _, n := range place(nodes, func(id fsm.NodeID) fsm.NodeUse { return used[id] }, x.want, x.n) {

@@ -38,7 +38,7 @@ func TestAPlacementGroupDecidesOnNodes(t *testing.T) {
 			x.with.on = map[fsm.NodeID]mates{}
 		}
 		var got []string
-		for _, s := range place(nodes, func(fsm.NodeID) fsm.NodeUse { return fsm.NodeUse{} }, demand{1, 2048, archX86, []string{"a"}, x.with, reserved{}}, x.n) {
+		for _, s := range place(nodes, func(fsm.NodeID) fsm.NodeUse { return fsm.NodeUse{} }, demand{vcpus: 1, memory: 2048, arch: archX86, zones: []string{"a"}, with: x.with}, x.n) {
 			got = append(got, string(s.ID)+"/"+string(rune('0'+s.partition)))
 		}
 		if strings.Join(got, " ") != x.want {

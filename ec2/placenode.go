@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hive/awsd/protocol"
+	"hive/ec2/base"
 	"hive/fsm"
 )
 
@@ -23,7 +24,8 @@ func (s *Service) membersFor(v *fsm.View, nics []fsm.InterfaceID) []NodeInfo {
 func (s *Service) placeAgain(v *fsm.View, i fsm.Instance, without ...fsm.NodeID) []spot {
 	used := func(id fsm.NodeID) fsm.NodeUse { return fsm.UseOf(v, id) }
 	nodes := slices.DeleteFunc(s.membersFor(v, interfaceIDs(fsm.InterfacesOf(v, i.ID))), func(n NodeInfo) bool { return slices.Contains(without, n.ID) })
-	want := demand{vcpus: i.VCPUs, memory: i.Memory, arch: i.Arch, zones: []string{i.Zone}, with: companyOf(v, i.PlacementGroup, i.Partition, i.ID)}
+	want := demandOf(i)
+	want.zones, want.with = []string{i.Zone}, companyOf(v, i.PlacementGroup, i.Partition, i.ID)
 	if !i.Runs() { // otherwise it brings its room along
 		want.reserved = reservedFor(v, i)
 	}
@@ -55,6 +57,23 @@ func interfaceIDs(nics []fsm.Interface) (out []fsm.InterfaceID) {
 		out = append(out, n.ID)
 	}
 	return out
+}
+
+// errLacking refuses instances for which every node of their architecture lacks something, however empty it is.
+func (s *Service) errLacking(want demand) error {
+	why := ""
+	for _, n := range s.cfg.Nodes() {
+		if !n.runs(want.arch) || !slices.Contains(n.Caps, CapEC2) {
+			continue
+		}
+		if why = n.lacks(want); why == "" {
+			return nil
+		}
+	}
+	if why == "" {
+		return nil
+	}
+	return base.Bad("Unsupported", "The requested configuration is currently not supported. Please check the documentation for supported configurations. No node can run it: one %s.", why)
 }
 
 // errCapacityOf is errCapacity for an instance with these interfaces. It names the node on which the instance has to be.

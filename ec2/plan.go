@@ -75,7 +75,9 @@ func (s *Service) plan(v *fsm.View, l *launch) (*fsm.LaunchInstances, error) {
 	if err != nil {
 		return nil, err
 	}
-	chosen, err := s.nodesFor(v, l, where, with)
+	want := demandOf(l.machine(image))
+	want.with = with
+	chosen, err := s.nodesFor(v, l, where, want)
 	if err != nil {
 		return nil, err
 	}
@@ -92,16 +94,22 @@ func (s *Service) plan(v *fsm.View, l *launch) (*fsm.LaunchInstances, error) {
 	})
 }
 
+// machine returns as much of an instance of a launch as decides which nodes can run it.
+func (l *launch) machine(image fsm.Image) fsm.Instance {
+	return fsm.Instance{Type: l.typ.Name, VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: l.typ.Arch, TPM: image.TPM}
+}
+
 // nodesFor chooses the nodes of a launch.
-func (s *Service) nodesFor(v *fsm.View, l *launch, where site, with company) ([]spot, error) {
+func (s *Service) nodesFor(v *fsm.View, l *launch, where site, want demand) ([]spot, error) {
+	with := want.with
 	zones, err := confineCluster(v, with.PlacementGroup, "", where.zones())
 	if err != nil {
 		return nil, err
 	}
 	used := func(id fsm.NodeID) fsm.NodeUse { return fsm.UseOf(v, id) }
-	want := demand{vcpus: l.typ.VCPUs, memory: l.typ.Memory, arch: l.typ.Arch, zones: zones, with: with, reserved: reservedFor(v, fsm.Instance{
+	want.zones, want.reserved = zones, reservedFor(v, fsm.Instance{
 		Account: base.Account(l.caller), Type: l.typ.Name, VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, CapacityPreference: l.capacity.preference, CapacityTarget: l.capacity.target,
-	})}
+	})
 	nodes := s.membersFor(v, l.existing())
 	chosen := placeTogether(nodes, used, want, l.max)
 	if len(chosen) < l.min && with.Strategy != fsm.PlaceCluster { // no zone is large enough: rather in several than not at all
@@ -111,19 +119,22 @@ func (s *Service) nodesFor(v *fsm.View, l *launch, where site, with company) ([]
 		return nil, errReservationFull()
 	}
 	if len(chosen) < l.min {
-		return nil, s.whyNot(v, l, with)
+		return nil, s.whyNot(v, l, want)
 	}
 	return chosen, nil
 }
 
 // whyNot is why a launch does not fit: no node ever runs its kind of guest, or those that do are full.
-func (s *Service) whyNot(v *fsm.View, l *launch, with company) error {
+func (s *Service) whyNot(v *fsm.View, l *launch, want demand) error {
 	if !slices.ContainsFunc(s.runnable(), func(t instanceType) bool { return t.Arch == l.typ.Arch }) {
 		return base.Bad("Unsupported", "The requested configuration is currently not supported. Please check the documentation for supported configurations. The instance type %s is of the architecture %s, whose guests no node runs.",
 			l.typ.Name, l.typ.Arch)
 	}
-	if with.ID != "" {
-		return with.errCapacity(l.typ.Name)
+	if err := s.errLacking(want); err != nil {
+		return err
+	}
+	if want.with.ID != "" {
+		return want.with.errCapacity(l.typ.Name)
 	}
 	return errCapacityOf(v, l.existing(), l.typ.Name, l.zone)
 }
@@ -391,6 +402,7 @@ func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n
 	i := fsm.Instance{
 		ID: fsm.InstanceID(id), Account: base.Account(l.caller), LaunchIndex: n, Image: a.image.ID, Type: l.typ.Name,
 		VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: a.image.Arch, BootMode: a.image.BootMode, RootDevice: a.image.RootDevice,
+		TPM:  a.image.TPM,
 		Zone: node.Zone, Node: node.ID, VPC: a.site.vpc, Subnet: subnet.ID, Interface: nic.ID, Address: a.addresses[n],
 		KeyName: a.key.Name, PublicKey: a.key.PublicKey, UserData: l.userData, Metadata: a.metadata,
 		OnShutdown: l.onShutdown, Launched: now, Created: now, Changed: now, Protected: l.protected, Unstopped: l.unstopped, Detailed: l.detailed, StaysDown: l.staysDown, Standard: l.standard,

@@ -79,7 +79,7 @@ func imageAsked(c *principal.Caller, in *ec2.RegisterImageInput) (fsm.Image, err
 		return image, err
 	}
 	if err := constants.Supports(in, "Name", "Description", "Architecture", "BootMode", "BlockDeviceMappings", "RootDeviceName", "VirtualizationType",
-		"ImdsSupport", "EnaSupport", "SriovNetSupport", "TagSpecifications"); err != nil {
+		"ImdsSupport", "EnaSupport", "SriovNetSupport", "TpmSupport", "TagSpecifications"); err != nil {
 		return image, err
 	}
 	if err := checkDescription(in.Description); err != nil {
@@ -91,7 +91,10 @@ func imageAsked(c *principal.Caller, in *ec2.RegisterImageInput) (fsm.Image, err
 	image = fsm.Image{
 		Account: base.Account(c), Name: *in.Name, Description: aws.ToString(in.Description), Arch: orElse(string(in.Architecture), archX86),
 		BootMode: string(in.BootMode), RootDevice: orElse(aws.ToString(in.RootDeviceName), defaultRootDevice),
-		TokensOnly: in.ImdsSupport == types.ImdsSupportValuesV20, NoENA: !aws.ToBool(in.EnaSupport),
+		TokensOnly: in.ImdsSupport == types.ImdsSupportValuesV20, NoENA: !aws.ToBool(in.EnaSupport), TPM: in.TpmSupport == types.TpmSupportValuesV20,
+	}
+	if in.TpmSupport != "" && !image.TPM {
+		return image, base.Invalid("Invalid value '%s' for TpmSupport. It is v2.0.", in.TpmSupport)
 	}
 	return image, checkBoot(image)
 }
@@ -107,8 +110,14 @@ func checkBoot(image fsm.Image) error {
 	if image.BootMode == bootBIOS && image.Arch == archARM {
 		return base.Bad(base.CodeCombination, "The boot mode legacy-bios is not supported for the architecture arm64.")
 	}
+	if image.TPM && !onlyUEFI(image) {
+		return base.Bad(base.CodeCombination, "The parameter TpmSupport needs the boot mode uefi.")
+	}
 	return nil
 }
+
+// onlyUEFI tells whether an image boots by UEFI and by nothing else.
+func onlyUEFI(image fsm.Image) bool { return image.BootMode == bootUEFI || image.Arch == archARM }
 
 // bootOn is how an instance of the architecture boots from an image of the boot mode.
 func bootOn(arch, mode string) string {
@@ -238,6 +247,11 @@ func (s *Service) DescribeImageAttribute(ctx context.Context, c *principal.Calle
 		}
 	case types.ImageAttributeNameImdsSupport:
 		out.ImdsSupport = value(imageRow{Image: image}.imds())
+	case types.ImageAttributeNameTpmSupport:
+		out.TpmSupport = &types.AttributeValue{}
+		if image.TPM {
+			out.TpmSupport = value(tpmSupport(true))
+		}
 	case types.ImageAttributeNameSriovNetSupport:
 		out.SriovNetSupport = value("simple")
 	case types.ImageAttributeNameDeregistrationProtection:

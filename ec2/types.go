@@ -22,6 +22,7 @@ type instanceType struct {
 	Threads int  // per core
 	Burst   bool // what AWS calls burstable
 	Current bool // generation
+	TPM     bool // a node that runs the type has swtpm; set by runnable
 }
 
 // size is a step of a family of types.

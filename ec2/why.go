@@ -52,7 +52,7 @@ func (s *Service) unfit(v *fsm.View, i fsm.Instance, m fsm.Member, n NodeInfo, o
 		used.Memory -= i.Memory
 	}
 	with := companyOf(v, i.PlacementGroup, i.Partition, i.ID)
-	apart := with.parts(m.ID)
+	apart, lacks := with.parts(m.ID), n.lacks(demandOf(i))
 	switch {
 	case !n.Alive || fsm.IsAbsent(v, m.ID):
 		return "does not answer"
@@ -64,6 +64,8 @@ func (s *Service) unfit(v *fsm.View, i fsm.Instance, m fsm.Member, n NodeInfo, o
 		return "runs no instances"
 	case !n.runs(i.Arch):
 		return fmt.Sprintf("runs no guests of the architecture %s (on that node, hive config emulate=%s would permit them, and they would be slow)", i.Arch, i.Arch)
+	case lacks != "":
+		return lacks
 	case only != "" && only != m.ID:
 		return fmt.Sprintf("does not answer for the instance's public address, which is for %s alone", only)
 	case n.Zone != i.Zone && !s.cfg.OtherZones():

@@ -29,6 +29,7 @@ type Meta struct {
 	Era int64 `cbor:"15,keyasint,omitempty"`
 	// Archs are the architectures that its guests can have, with EC2's names; none means x86_64 alone, as with earlier versions.
 	Archs []string `cbor:"16,keyasint,omitempty"`
+	TPM   bool     `cbor:"17,keyasint,omitempty"` // its guests can have one
 }
 
 const metaVersion = 1

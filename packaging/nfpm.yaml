@@ -31,10 +31,10 @@ scripts:
 # Everything but instances works without any other package.
 overrides:
   deb:
-    recommends: [@DEB_QEMU@, qemu-utils, ipxe-qemu]
+    recommends: [@DEB_QEMU@, qemu-utils, ipxe-qemu, swtpm]
     suggests: [awscli, openvswitch-switch]
   rpm:
-    recommends: [@RPM_QEMU@, qemu-img]
+    recommends: [@RPM_QEMU@, qemu-img, swtpm]
     suggests: [awscli2, openvswitch]
 
 rpm:

@@ -50,6 +50,12 @@ type Network interface {
 	Await(ctx context.Context, id fsm.InterfaceID) (tap *os.File, err error)
 }
 
+// Sealer encrypts secrets for the records. context binds a value to its record.
+type Sealer interface {
+	Seal(plain []byte, context string) ([]byte, error)
+	Open(sealed []byte, context string) ([]byte, error)
+}
+
 // Peers reaches the agents of other nodes.
 type Peers interface {
 	Client() *http.Client // asks their Handlers: https://NODE/instance/…
@@ -81,6 +87,7 @@ type Config struct {
 	Control Group
 	Volumes Volumes
 	Network Network
+	Sealer  Sealer
 	Peers   Peers    // nil: instances stay where they are
 	Wrap    []string // put before QEMU's command line; the wrapper must exec QEMU, not fork it
 	Clock   func() time.Time
@@ -120,8 +127,8 @@ type host struct {
 
 // New returns an agent and creates its directories.
 func New(cfg Config) (*Agent, error) {
-	if cfg.Control == nil || cfg.Volumes == nil || cfg.Network == nil || cfg.Clock == nil || cfg.Log == nil {
-		return nil, errors.New("vm: control, volumes, network, clock and log are needed")
+	if cfg.Control == nil || cfg.Volumes == nil || cfg.Network == nil || cfg.Sealer == nil || cfg.Clock == nil || cfg.Log == nil {
+		return nil, errors.New("vm: control, volumes, network, sealer, clock and log are needed")
 	}
 	if len(cfg.RunDir) > 70 {
 		return nil, fmt.Errorf("vm: %s: too long for the names of sockets in it", cfg.RunDir)

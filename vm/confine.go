@@ -56,7 +56,7 @@ func (a *Agent) confinement(ctx context.Context, binary string, h *host) (why er
 
 // jailed returns the words before the command line of a guest that runs in a jail and sees these paths.
 func (a *Agent) jailed(user int, accel string, paths ...string) ([]string, error) {
-	j := jail.Jail{User: user, Root: filepath.Join(a.cfg.Dir, jailDir), Paths: append(paths, a.cfg.RunDir)}
+	j := jail.Jail{User: user, Paths: append(paths, a.cfg.RunDir)}
 	if accel == qemu.KVM {
 		info, err := os.Stat(kvmDevice)
 		if err != nil {
@@ -67,23 +67,33 @@ func (a *Agent) jailed(user int, accel string, paths ...string) ([]string, error
 		}
 		j.Paths = append(j.Paths, kvmDevice)
 	}
-	if err := os.MkdirAll(j.Root, 0o700); err != nil {
-		return nil, err
-	}
 	// The sockets in it belong to the guests that may use them. Only their names can be read by all guests.
 	if err := os.Chmod(a.cfg.RunDir, 0o711); err != nil { //nolint:gosec // as the line above says
+		return nil, err
+	}
+	return a.wrapIn(j)
+}
+
+// wrapIn returns the words before the command line of a program that runs in a jail.
+func (a *Agent) wrapIn(j jail.Jail) ([]string, error) {
+	j.Root = filepath.Join(a.cfg.Dir, jailDir)
+	if err := os.MkdirAll(j.Root, 0o700); err != nil {
 		return nil, err
 	}
 	words, err := j.Words()
 	return slices.Concat(a.cfg.Wrap, words), err
 }
 
+// jails tells whether this host can put guests into jails.
+func (a *Agent) jails() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.host.jail
+}
+
 // confine returns the words before the guest's command line, and gives the guest's user the files that QEMU writes.
 func (g *guest) confine(spec qemu.Spec) ([]string, error) {
-	g.a.mu.Lock()
-	h := g.a.host
-	g.a.mu.Unlock()
-	if !h.jail {
+	if !g.a.jails() {
 		return g.a.cfg.Wrap, nil
 	}
 	user := UserOf(g.id)

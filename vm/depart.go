@@ -69,6 +69,9 @@ func (g *guest) depart(ctx context.Context, to fsm.NodeCapacity, tell func(Movin
 		return out, err
 	}
 	o, err := g.describe(ctx, r)
+	if err == nil {
+		err = g.keepTPM(ctx) // for the case that the guest is lost on its way
+	}
 	if err != nil {
 		return out, err
 	}
@@ -454,6 +457,9 @@ func (g *guest) leave(ctx context.Context, to fsm.NodeID) error {
 		return err
 	}
 	if err := os.Remove(g.file(varsFile)); err != nil && !errors.Is(err, fs.ErrNotExist) { // the other node has newer ones
+		return err
+	}
+	if err := os.RemoveAll(g.file(tpmDir)); err != nil {
 		return err
 	}
 	return g.drop()

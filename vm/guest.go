@@ -31,6 +31,7 @@ type guest struct {
 
 	st      *state        // nil: the node has nothing of the instance
 	proc    *qemu.Process // nil: no process is known
+	tpm     *qemu.Process // swtpm, if this daemon has started it
 	ending  ending
 	arrival *arrival // nil: the guest is not on its way here
 	unplugs map[fsm.VolumeID]*unplug
@@ -126,7 +127,7 @@ func (g *guest) run(ctx context.Context) {
 		if g.monitor() != nil && g.since(g.drained) >= consoleEvery {
 			g.keepConsole(ctx)
 			g.boundLog()
-			if err := g.keepVariables(ctx, false); err != nil {
+			if err := errors.Join(g.keepVariables(ctx, false), g.keepTPM(ctx)); err != nil {
 				g.complain(err)
 			}
 		}
@@ -176,12 +177,15 @@ func (g *guest) await(ctx context.Context, wait time.Duration) {
 	}
 }
 
-// release closes the process handle and the monitor connection. QEMU keeps running.
+// release closes the process handles and the monitor connection. QEMU and swtpm keep running.
 func (g *guest) release() {
 	g.hangUp()
 	g.left = g.proc != nil && !g.proc.Gone()
-	if g.proc != nil {
-		if err := g.proc.Close(); err != nil {
+	for _, p := range []*qemu.Process{g.proc, g.tpm} {
+		if p == nil {
+			continue
+		}
+		if err := p.Close(); err != nil {
 			g.log.Warn("letting go of the process", "err", err)
 		}
 	}
@@ -366,7 +370,7 @@ func (g *guest) kill(ctx context.Context) error {
 	}
 }
 
-// close releases the volumes and the interfaces after the process has ended.
+// close releases the TPM, the volumes and the interfaces after the process has ended.
 func (g *guest) close(ctx context.Context) error {
 	g.hangUp()
 	if g.proc != nil {
@@ -374,6 +378,9 @@ func (g *guest) close(ctx context.Context) error {
 			return err
 		}
 		g.proc = nil
+	}
+	if err := g.unplugTPM(ctx); err != nil {
+		return err
 	}
 	for id, generation := range g.st.Volumes {
 		g.set("waits for volume " + string(id) + " to be closed")
@@ -395,9 +402,12 @@ func (g *guest) close(ctx context.Context) error {
 }
 
 // tidy removes the cgroup of a guest that has ended, and the files of an instance that has moved to another node or was
-// deleted. The console stays as long as the record exists.
+// deleted. The console stays as long as the record exists, the TPM's secrets until the instance is terminated.
 func (g *guest) tidy(r record) error {
 	err := g.a.cgroups.Remove(string(g.id))
+	if r.State == fsm.InstanceTerminated {
+		err = errors.Join(err, os.RemoveAll(g.file(tpmDir)))
+	}
 	if r.exists && r.Node == g.a.cfg.Node {
 		return err
 	}

@@ -38,6 +38,9 @@ func KillAll(ctx context.Context, dir string) error {
 			err = kill(ctx, st.Process, filepath.Join(filepath.Dir(file), pidFile))
 		}
 		if err == nil {
+			err = endTPM(ctx, filepath.Dir(file))
+		}
+		if err == nil {
 			err = cgroups.Remove(filepath.Base(filepath.Dir(file)))
 		}
 		if err != nil {
@@ -58,6 +61,11 @@ func find(mark *qemu.Mark, pidFile string) (*qemu.Process, error) {
 // kill ends the process of the mark.
 func kill(ctx context.Context, mark *qemu.Mark, pidFile string) error {
 	p, err := find(mark, pidFile)
+	return end(ctx, p, err)
+}
+
+// end ends and closes a process. err is that of the search for it.
+func end(ctx context.Context, p *qemu.Process, err error) error {
 	if errors.Is(err, qemu.ErrGone) {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 
 	"hive/fsm"
 	"hive/vm/qemu"
+	"hive/vm/swtpm"
 )
 
 // launch starts the guest. It gives up if the error is permanent or the launch has timed out.
@@ -74,7 +75,7 @@ var errStart = errors.New("QEMU did not start")
 // the nodes with the volumes' data may come back much later than this one.
 func givesUp(err error, r record, late bool) bool {
 	switch {
-	case errors.Is(err, qemu.ErrSpec), errors.Is(err, qemu.ErrNoEmulator), errors.Is(err, qemu.ErrNoFirmware):
+	case errors.Is(err, qemu.ErrSpec), errors.Is(err, qemu.ErrNoEmulator), errors.Is(err, qemu.ErrNoFirmware), errors.Is(err, swtpm.ErrMissing):
 		return true
 	case errors.Is(err, errStart):
 		return late || !r.recovered
@@ -116,6 +117,12 @@ func (g *guest) launchQEMU(ctx context.Context, spec qemu.Spec, taps []*os.File)
 	command := qemu.Command{Wrap: g.limit(wrap, spec), Binary: spec.Binary, Socket: g.socket(), Taps: taps, Log: g.file(logFile)}
 	if command.Args, err = spec.Args(); err != nil {
 		return err
+	}
+	if spec.TPM {
+		if command.TPM, err = g.plugTPM(ctx, spec); err != nil {
+			return err
+		}
+		defer command.TPM.Close() //nolint:errcheck // QEMU has its own descriptor
 	}
 	proc, err := qemu.Start(command)
 	if err != nil {
@@ -165,8 +172,10 @@ func (g *guest) deviceOf(id fsm.VolumeID, generation uint64) string {
 }
 
 // lastWords returns the last line that QEMU printed.
-func (g *guest) lastWords() string {
-	raw, err := os.ReadFile(g.file(logFile))
+func (g *guest) lastWords() string { return lastLine(g.file(logFile)) }
+
+func lastLine(file string) string {
+	raw, err := os.ReadFile(file)
 	if err != nil {
 		return err.Error()
 	}
@@ -185,7 +194,7 @@ func (g *guest) spec(r record) (qemu.Spec, error) {
 	}
 	s := qemu.Spec{
 		Binary: binary, Name: string(g.id), Product: r.Type, Arch: r.Arch, Accel: h.accel, VCPUs: r.VCPUs, Memory: r.Memory,
-		PIDFile: g.file(pidFile), Sandbox: h.sandbox,
+		PIDFile: g.file(pidFile), Sandbox: h.sandbox, TPM: r.TPM,
 	}
 	if r.Arch != qemu.HostArch() {
 		s.Accel = qemu.TCG

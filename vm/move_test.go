@@ -38,6 +38,12 @@ func (p peers) Open(ctx context.Context, node fsm.NodeID, id fsm.InstanceID, way
 // twoWorlds starts agents on two nodes, which have the same disks. The first one runs a guest.
 func twoWorlds(t *testing.T, change ...func(*Config)) (here, there *world) {
 	t.Helper()
+	return twoWorldsOf(t, nil, change...)
+}
+
+// twoWorldsOf is twoWorlds with an instance that edit has changed.
+func twoWorldsOf(t *testing.T, edit func(*fsm.Instance), change ...func(*Config)) (here, there *world) {
+	t.Helper()
 	here = newWorld(t)
 	for _, fn := range change {
 		fn(&here.cfg)
@@ -65,7 +71,7 @@ func twoWorlds(t *testing.T, change ...func(*Config)) (here, there *world) {
 	here.cfg.Peers, there.cfg.Peers = all, all
 	here.start()
 	there.start()
-	here.launch(nil)
+	here.launch(edit)
 	here.untilState(fsm.InstanceRunning)
 	here.until("the root volume", func(v *fsm.View) bool {
 		x, _ := fsm.Volumes.Get(v, root)

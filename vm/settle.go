@@ -2,10 +2,12 @@ package vm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"hive/fsm"
+	"hive/vm/swtpm"
 )
 
 const (
@@ -18,6 +20,11 @@ const (
 func (g *guest) settle(ctx context.Context, r record) error {
 	if err := g.keepVariables(ctx, true); err != nil {
 		g.complain(err) // the instance ends in any case
+	}
+	if err := g.keepTPM(ctx); errors.Is(err, swtpm.ErrState) {
+		g.complain(err) // the next start has the state that was saved last
+	} else if err != nil {
+		return err // the next start may be on another node
 	}
 	if g.st.Elsewhere != nil && r.State == fsm.InstanceRunning {
 		return g.startElsewhere(ctx, r)

@@ -40,6 +40,8 @@ const (
 	pidFile     = "pid"
 	logFile     = "qemu.log"
 	consoleFile = "console"
+	tpmDir      = "tpm"
+	tpmLogFile  = "swtpm.log"
 )
 
 // load reads the state, or returns nil if there is none. A file that was damaged by a loss of power counts as the
@@ -91,7 +93,7 @@ func replaceFile(name string, content []byte) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// drop removes the state. Only the console and the firmware's variables stay on the node.
+// drop removes the state. Only the console, the firmware's variables and the TPM's state stay on the node.
 func (g *guest) drop() error {
 	for _, file := range []string{g.socket(), g.file(pidFile), g.file(stateFile)} {
 		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {

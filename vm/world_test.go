@@ -2,6 +2,7 @@ package vm
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -19,6 +20,7 @@ import (
 	"hive/fsm"
 	"hive/internal/carry"
 	"hive/internal/fsmtest"
+	"hive/internal/seal"
 	"hive/vm/cgroup"
 	"hive/vm/jail"
 	"hive/vm/qemu"
@@ -77,9 +79,13 @@ func newWorld(t *testing.T) *world {
 	w := &world{t: t, group: fsmtest.New(t, fsm.Control)}
 	w.disks = &disks{t: t, dir: dir, run: filepath.Join(run, "q"), open: map[fsm.VolumeID]uint64{}, servers: map[fsm.VolumeID]*exec.Cmd{}}
 	w.taps = &taps{plugged: map[fsm.InterfaceID]bool{}}
+	box, err := seal.New(make([]byte, seal.KeySize), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
 	w.cfg = Config{
 		Node: node, Dir: filepath.Join(dir, "vm"), RunDir: filepath.Join(run, "q"), Control: w.group, Volumes: w.disks,
-		Network: w.taps, Clock: time.Now, Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Accel: qemu.TCG,
+		Network: w.taps, Sealer: box, Clock: time.Now, Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Accel: qemu.TCG,
 		StopTimeout: time.Second, TerminateTimeout: time.Millisecond, Wrap: []string{os.Args[0]},
 	}
 	t.Cleanup(func() {

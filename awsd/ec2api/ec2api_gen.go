@@ -605,7 +605,7 @@ var answered = [...]protocol.Types{
 	{In: (*ec2.GetImageBlockPublicAccessStateInput)(nil), Out: (*ec2.GetImageBlockPublicAccessStateOutput)(nil)},
 	{},
 	{In: (*ec2.GetInstanceMetadataDefaultsInput)(nil), Out: (*ec2.GetInstanceMetadataDefaultsOutput)(nil)},
-	{},
+	{In: (*ec2.GetInstanceTpmEkPubInput)(nil), Out: (*ec2.GetInstanceTpmEkPubOutput)(nil)},
 	{In: (*ec2.GetInstanceTypesFromInstanceRequirementsInput)(nil), Out: (*ec2.GetInstanceTypesFromInstanceRequirementsOutput)(nil)},
 	{In: (*ec2.GetInstanceUefiDataInput)(nil), Out: (*ec2.GetInstanceUefiDataOutput)(nil)},
 	{},
@@ -2563,6 +2563,11 @@ func Bind(svc any) protocol.Handlers {
 		GetInstanceMetadataDefaults(context.Context, *principal.Caller, *ec2.GetInstanceMetadataDefaultsInput) (*ec2.GetInstanceMetadataDefaultsOutput, error)
 	}); ok {
 		protocol.Bind(h, "GetInstanceMetadataDefaults", s.GetInstanceMetadataDefaults)
+	}
+	if s, ok := svc.(interface {
+		GetInstanceTpmEkPub(context.Context, *principal.Caller, *ec2.GetInstanceTpmEkPubInput) (*ec2.GetInstanceTpmEkPubOutput, error)
+	}); ok {
+		protocol.Bind(h, "GetInstanceTpmEkPub", s.GetInstanceTpmEkPub)
 	}
 	if s, ok := svc.(interface {
 		GetInstanceTypesFromInstanceRequirements(context.Context, *principal.Caller, *ec2.GetInstanceTypesFromInstanceRequirementsInput) (*ec2.GetInstanceTypesFromInstanceRequirementsOutput, error)

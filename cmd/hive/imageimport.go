@@ -21,6 +21,7 @@ import (
 type importOptions struct {
 	imageTarget
 	name, description, boot, arch, scratch string
+	tpm                                    bool
 }
 
 func imageImportCommand() *cli.Command {
@@ -41,6 +42,7 @@ Examples:
 			&cli.StringFlag{Name: "description", Usage: "`TEXT` of the image", Destination: &o.description},
 			&cli.StringFlag{Name: "boot-mode", Usage: "uefi or legacy-bios `MODE` (default: as the disk is made)", Destination: &o.boot},
 			&cli.StringFlag{Name: "arch", Value: "x86_64", Usage: "x86_64 or arm64 `ARCHITECTURE`", Destination: &o.arch},
+			&cli.BoolFlag{Name: "tpm", Usage: "give each instance of the image a TPM 2.0; it needs uefi", Destination: &o.tpm},
 			&cli.StringFlag{Name: "scratch", Usage: "`DIR` for the disk while it is converted (default: the system's for temporary files)", Destination: &o.scratch},
 		}, o.imageTarget.flags()...),
 		Action: func(c *cli.Context) error { return runImageImport(c, o) },
@@ -56,6 +58,7 @@ type importedImage struct {
 	BootMode string `json:"boot_mode"`
 	Arch     string `json:"architecture"`
 	Sent     int64  `json:"sent_bytes"`
+	TPM      bool   `json:"tpm,omitempty"`
 	// More are the snapshots of an appliance's further disks.
 	More []string `json:"more_snapshot_ids,omitempty"`
 }
@@ -121,7 +124,10 @@ func importDisks(ctx context.Context, client imageClient, out output, disks disk
 			return importedImage{}, err
 		}
 	}
-	done := importedImage{Name: o.name, Size: root.gib(), BootMode: boot, Arch: o.arch}
+	if o.tpm && boot != bootUEFI {
+		return importedImage{}, usagef("--tpm needs the boot mode %s, and this image would boot by %s: %s", bootUEFI, boot, why)
+	}
+	done := importedImage{Name: o.name, Size: root.gib(), BootMode: boot, Arch: o.arch, TPM: o.tpm}
 	out.say("%s: %d bytes of %s, an image of %d GiB that boots by %s: %s", root.name, root.size, root.format, done.Size, boot, why)
 	err := client.uploadAll(ctx, out, disks, &done)
 	if err == nil {
@@ -189,6 +195,9 @@ func (i imageClient) register(ctx context.Context, x importedImage, description 
 		params.Set(prefix+"Ebs.SnapshotId", snapshot)
 		params.Set(prefix+"Ebs.VolumeType", "gp3")
 		params.Set(prefix+"Ebs.DeleteOnTermination", "true")
+	}
+	if x.TPM {
+		params.Set("TpmSupport", "v2.0")
 	}
 	if description != "" {
 		params.Set("Description", description)

@@ -10,6 +10,7 @@ import (
 
 	"hive/vm/cgroup"
 	"hive/vm/qemu"
+	"hive/vm/swtpm"
 )
 
 // Grade says how bad a finding is.
@@ -56,6 +57,7 @@ func Examine(ctx context.Context, h Host, now func(step string)) (out []Finding)
 	add(networks(), limits(cgroup.Supported(), cgroup.Parent{Dir: cgroup.Delegated}.Check(), h.Daemon != 0))
 	now("QEMU and KVM")
 	add(emulation(ctx)...)
+	add(tpm(swtpm.Find()))
 	for _, arch := range h.Emulate {
 		add(otherArchitecture(arch, qemu.Emulates(ctx, arch)))
 	}

@@ -76,6 +76,15 @@ func otherArchitecture(arch string, missing error) Finding {
 	return fine(arch, "instances for it can be emulated")
 }
 
+// tpm judges whether instances can have a TPM. missing is the reason if there is no swtpm.
+func tpm(binary string, missing error) Finding {
+	if missing != nil {
+		return Finding{Check: "TPM", Grade: Warning, What: missing.Error(), Costs: "Instances of images with a TPM do not run here.",
+			Do: "Install the package swtpm, and start the daemon again."}
+	}
+	return fine("TPM", "instances can have one, by %s", binary)
+}
+
 var versionNumber = regexp.MustCompile(`version (\d+)\.\d+(\.\d+)?`)
 
 func version(ctx context.Context, binary string) Finding {

@@ -9,6 +9,7 @@ import (
 	"hive/fsm"
 	"hive/gossip"
 	"hive/raftnode"
+	"hive/vm/swtpm"
 )
 
 func (n *Node) openGossip(ctx context.Context) error {
@@ -24,6 +25,7 @@ func (n *Node) openGossip(ctx context.Context) error {
 	if err != nil {
 		n.log.Warn("this node emulates no guests of an architecture that it should", "cause", err)
 	}
+	_, noTPM := swtpm.Find()
 	holds := n.emptyRoom()
 	n.gossip, err = gossip.New(gossip.Config{
 		Node: n.cfg.Node, Bind: net.JoinHostPort(n.cfg.Bind, GossipPort), Advertise: net.JoinHostPort(n.cfg.Advertise, GossipPort),
@@ -31,7 +33,7 @@ func (n *Node) openGossip(ctx context.Context) error {
 		Meta: gossip.Meta{
 			Addr: net.JoinHostPort(n.cfg.Advertise, ClusterPort), Caps: n.cfg.Caps, Version: Version, Zone: n.cfg.Zone,
 			Kinds: fsm.Vocabulary(), Level: fsm.Level, Era: n.cfg.Era, CPUs: runtime.NumCPU(), VCPUs: limits.VCPUs, Guests: limits.MemoryMiB, VXLAN: limits.VXLANPort,
-			Holds: holds, Disk: holds, Archs: archs,
+			Holds: holds, Disk: holds, Archs: archs, TPM: noTPM == nil,
 		},
 	})
 	return err

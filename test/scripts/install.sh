@@ -39,6 +39,7 @@ guests() {
   if [ "$target" = test ]; then
     need 'command -v qemu-system-aarch64' qemu-system-arm
     need 'ls /usr/share/AAVMF/AAVMF_CODE*.fd' qemu-efi-aarch64
+    need 'command -v swtpm' swtpm
   fi
   need 'ls /usr/share/seabios/bios-256k.bin' seabios
   need 'ls /usr/lib/ipxe/qemu/efi-virtio.rom' ipxe-qemu

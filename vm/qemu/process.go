@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -41,6 +42,7 @@ type Command struct {
 	Args   []string
 	Socket string     // path on which QEMU listens for QMP
 	Taps   []*os.File // of the interfaces, in their order; the caller closes them
+	TPM    *os.File   // leads to swtpm, if the guest has a TPM; likewise
 	Log    string     // file for QEMU's output
 }
 
@@ -52,18 +54,25 @@ func Start(c Command) (*Process, error) {
 		return nil, err
 	}
 	defer socket.Close() //nolint:errcheck // QEMU has its own descriptor
-	log, err := os.OpenFile(c.Log, os.O_CREATE|os.O_WRONLY|os.O_TRUNC|os.O_APPEND, 0o600)
+	files := append([]*os.File{socket}, c.Taps...)
+	if c.TPM != nil {
+		files = append(files, c.TPM)
+	}
+	return Spawn(slices.Concat(c.Wrap, []string{c.Binary}, c.Args), c.Log, files...)
+}
+
+// Spawn starts a program in its own session, with its output in a file. It inherits files as the descriptors from 3 on.
+func Spawn(words []string, logFile string, files ...*os.File) (*Process, error) {
+	log, err := os.OpenFile(logFile, os.O_CREATE|os.O_WRONLY|os.O_TRUNC|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	defer log.Close() //nolint:errcheck // as above
+	defer log.Close() //nolint:errcheck // the program has its own descriptor
 
-	words := append(append([]string{}, c.Wrap...), c.Binary)
-	words = append(words, c.Args...)
 	cmd := exec.Command(words[0], words[1:]...) //nolint:gosec // the agent's own words
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Dir, cmd.Env = "/", []string{"PATH=" + os.Getenv("PATH")} // the daemon's environment may hold secrets
-	cmd.ExtraFiles = append([]*os.File{socket}, c.Taps...)
+	cmd.ExtraFiles = files
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return nil, err
@@ -266,12 +275,15 @@ func (p *Process) Close() error {
 
 // FindByPIDFile searches this host's processes for one that was started with the pid file. It finds a guest whose
 // mark was never written. It returns ErrGone if there is none.
-func FindByPIDFile(file string) (*Process, error) {
+func FindByPIDFile(file string) (*Process, error) { return FindByOption("-pidfile", file) }
+
+// FindByOption searches this host's processes for one whose command line has an option with a value, or returns ErrGone.
+func FindByOption(option, value string) (*Process, error) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
 		return nil, err
 	}
-	want := []byte("\x00-pidfile\x00" + file + "\x00")
+	want := []byte("\x00" + option + "\x00" + value + "\x00")
 	matches := func(pid string) bool {
 		line, err := os.ReadFile("/proc/" + pid + "/cmdline")
 		return err == nil && bytes.Contains(line, want) // an unreadable process has ended

@@ -33,7 +33,7 @@ const MaxDisks = 24
 // File descriptors that a guest's process inherits besides the standard ones.
 const (
 	qmpFD = 3 // the listening QMP socket
-	tapFD = 4 // the first tap; the others follow
+	tapFD = 4 // the first tap; the others follow, and then the connection to swtpm
 )
 
 // SerialRing is the id of the ring buffer with the guest's serial console, for ringbuf-read. RingSize is its size in
@@ -62,6 +62,7 @@ type Spec struct {
 	Firmware Firmware // empty: SeaBIOS
 	Disks    []Disk   // the guest boots from the first
 	NICs     []NIC    // at most MaxNICs, in the order of Command.Taps
+	TPM      bool     // a TPM 2.0, which Command.TPM leads to
 	PIDFile  string
 	Sandbox  bool
 	Machine  string // QEMU's name of the machine type; empty: the newest
@@ -103,6 +104,9 @@ func (s Spec) Args() ([]string, error) {
 		a.add("-device", object(device))
 	}
 	s.addNICs(&a)
+	if s.TPM {
+		s.tpm(&a)
+	}
 	a.add("-object", "rng-random,id=rng0,filename=/dev/urandom")
 	a.add("-device", "virtio-rng-pci,rng=rng0,bus=pcie.0,addr=0x4")
 	if s.Arch == X86 {
@@ -119,6 +123,17 @@ func (s Spec) Args() ([]string, error) {
 		a.add("-incoming", "defer")
 	}
 	return a, nil
+}
+
+// tpm adds the TPM. On x86_64 it has the interface CRB, as NitroTPM does. For arm64, QEMU has only TIS.
+func (s Spec) tpm(a *args) {
+	a.add("-chardev", fmt.Sprintf("socket,id=swtpm,fd=%d", tapFD+len(s.NICs)))
+	a.add("-tpmdev", "emulator,id=tpm,chardev=swtpm")
+	if s.Arch == X86 {
+		a.add("-device", "tpm-crb,tpmdev=tpm")
+	} else {
+		a.add("-device", "tpm-tis-device,tpmdev=tpm")
+	}
 }
 
 // screen adds a screen with a pointer. Nothing listens: the agent hands connections to QEMU.
