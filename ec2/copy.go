@@ -172,7 +172,7 @@ func (s *Service) copiedImage(d *fsm.Draft, c *principal.Caller, in *sdk.CopyIma
 	}
 	out := fsm.Image{
 		ID: id, Account: base.Account(c), Name: *in.Name, Description: aws.ToString(in.Description), Arch: x.Arch, BootMode: x.BootMode, RootDevice: x.RootDevice,
-		Created: s.Now(), TokensOnly: x.TokensOnly, NoENA: x.NoENA, Stores: x.Stores, CopyOf: x.ID, TPM: x.TPM,
+		Created: s.Now(), TokensOnly: x.TokensOnly, NoENA: x.NoENA, Stores: x.Stores, CopyOf: x.ID, TPM: x.TPM, Variables: x.Variables,
 	}
 	if in.Description == nil {
 		out.Description = x.Description

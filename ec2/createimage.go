@@ -93,9 +93,10 @@ func chosenIOPS(x fsm.Volume) int32 {
 
 // imageOfInstance is the image that an instance makes, without its devices, and the volumes that it has.
 func (s *Service) imageOfInstance(ctx context.Context, c *principal.Caller, id fsm.InstanceID, name string) (image fsm.Image, volumes []fsm.Volume, err error) {
+	var i fsm.Instance
 	err = s.Steps.Read(ctx, func(v *fsm.View) error {
-		i, ok := fsm.Instances.Get(v, id)
-		if !ok || i.Account != base.Account(c) {
+		var ok bool
+		if i, ok = fsm.Instances.Get(v, id); !ok || i.Account != base.Account(c) {
 			return base.NotFound(string(id))
 		}
 		if i.State != fsm.InstanceRunning && i.State != fsm.InstanceStopped {
@@ -112,6 +113,9 @@ func (s *Service) imageOfInstance(ctx context.Context, c *principal.Caller, id f
 		}
 		return errImageName(v, image.Account, name)
 	})
+	if err == nil {
+		image.Variables, err = s.variablesForImage(ctx, i)
+	}
 	return image, volumes, err
 }
 

@@ -2,11 +2,9 @@ package ec2
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"net/http"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 
 	"hive/awsd/protocol"
@@ -36,20 +34,4 @@ func (s *Service) SendDiagnosticInterrupt(ctx context.Context, c *principal.Call
 	}
 	s.Changed(ctx, c, "diagnostic interrupt sent", "instance", i.ID)
 	return &sdk.SendDiagnosticInterruptOutput{}, nil
-}
-
-// GetInstanceUefiData answers the UEFI variables of an instance as its firmware stores them, in base64.
-func (s *Service) GetInstanceUefiData(ctx context.Context, c *principal.Caller, in *sdk.GetInstanceUefiDataInput) (*sdk.GetInstanceUefiDataOutput, error) {
-	i, err := s.watched(ctx, c, in.InstanceId, in.DryRun)
-	if err != nil {
-		return nil, err
-	}
-	text, err := s.cfg.Variables(ctx, i)
-	if err != nil {
-		return nil, errors.Join(unanswered(i.ID), err)
-	}
-	if len(text) == 0 {
-		return nil, base.Bad(base.CodeUnsupported, "The instance '%s' has no UEFI variables.", i.ID)
-	}
-	return &sdk.GetInstanceUefiDataOutput{InstanceId: in.InstanceId, UefiData: aws.String(base64.StdEncoding.EncodeToString(text))}, nil
 }

@@ -22,17 +22,4 @@ func TestADiagnosticInterruptGoesToAnInstanceThatRuns(t *testing.T) {
 	}
 	r.observe(id, fsm.InstanceStopped)
 	ec2test.WantCode(t, interrupt(), "IncorrectInstanceState")
-	uefi := func() (string, error) {
-		out, err := r.Client.GetInstanceUefiData(t.Context(), &sdk.GetInstanceUefiDataInput{InstanceId: &id})
-		if err != nil {
-			return "", err
-		}
-		return *out.UefiData, nil
-	}
-	if text, err := uefi(); err != nil || text != "dmFycw==" {
-		t.Errorf("%s, %v", text, err)
-	}
-	r.variables = ""
-	_, err := uefi()
-	ec2test.WantCode(t, err, "UnsupportedOperation")
 }

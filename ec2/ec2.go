@@ -33,14 +33,15 @@ const CapEC2 = "ec2"
 
 // NodeInfo is what gossip tells of a member.
 type NodeInfo struct {
-	ID        fsm.NodeID
-	Zone      string
-	Caps      []string
-	Alive     bool
-	VCPUs     int      // that instances can have
-	MemoryMiB int64    // that instances can have
-	Archs     []string // that its guests can have; none means x86_64 alone
-	TPM       bool     // its guests can have one
+	ID         fsm.NodeID
+	Zone       string
+	Caps       []string
+	Alive      bool
+	VCPUs      int      // that instances can have
+	MemoryMiB  int64    // that instances can have
+	Archs      []string // that its guests can have; none means x86_64 alone
+	TPM        bool     // its guests can have one
+	SecureBoot []string // architectures for which it has such firmware
 }
 
 // hosts tells whether instances can be started on the node.
@@ -109,6 +110,8 @@ type Config struct {
 	// the instance's node.
 	Interrupt func(ctx context.Context, i fsm.Instance) error
 	Variables func(ctx context.Context, i fsm.Instance) ([]byte, error)
+	// Dictionary returns the dictionary with which AWS compresses UefiData, or nil if this node has none.
+	Dictionary func() ([]byte, error)
 	// Objects opens an object of S3 for an import, with its size. Nil where this node serves none.
 	Objects func(ctx context.Context, account fsm.AccountID, bucket, key string) (io.ReadCloser, int64, error)
 	// Unpack writes the image files of an appliance's disks to a directory, the root disk first, and removes them after an error.

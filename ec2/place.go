@@ -17,6 +17,7 @@ type demand struct {
 	memory int64 // MiB
 	arch   string
 	tpm    bool
+	secure bool     // firmware with Secure Boot
 	zones  []string // that it may be in
 	with   company  // its placement group
 
@@ -74,15 +75,18 @@ func hostsFor(nodes []NodeInfo, want demand) (out []NodeInfo) {
 
 // lacks returns what a node would need for such instances besides their architecture and room, as in "NODE has no swtpm", or "".
 func (n NodeInfo) lacks(want demand) string {
-	if want.tpm && !n.TPM {
+	switch {
+	case want.tpm && !n.TPM:
 		return "has no swtpm for the instance's TPM (install it there, and start the daemon again)"
+	case want.secure && !slices.Contains(n.SecureBoot, want.arch):
+		return "has no firmware with Secure Boot (hive doctor on that node names the package)"
 	}
 	return ""
 }
 
 // demandOf returns what an instance needs of any node.
 func demandOf(i fsm.Instance) demand {
-	return demand{vcpus: i.VCPUs, memory: i.Memory, arch: i.Arch, tpm: i.TPM}
+	return demand{vcpus: i.VCPUs, memory: i.Memory, arch: i.Arch, tpm: i.TPM, secure: i.SecureBoot}
 }
 
 // remembered asks used once for each node.

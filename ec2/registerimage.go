@@ -2,6 +2,7 @@ package ec2
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"regexp"
 	"slices"
@@ -37,6 +38,9 @@ func isCode(err error, code string) bool {
 func (s *Service) RegisterImage(ctx context.Context, c *principal.Caller, in *ec2.RegisterImageInput) (*ec2.RegisterImageOutput, error) {
 	image, err := imageAsked(c, in)
 	if err != nil {
+		return nil, err
+	}
+	if image.Variables, err = s.variablesAsked(image, aws.ToString(in.UefiData)); err != nil {
 		return nil, err
 	}
 	tags, err := base.SpecifiedTags(in.TagSpecifications, types.ResourceTypeImage)
@@ -79,7 +83,7 @@ func imageAsked(c *principal.Caller, in *ec2.RegisterImageInput) (fsm.Image, err
 		return image, err
 	}
 	if err := constants.Supports(in, "Name", "Description", "Architecture", "BootMode", "BlockDeviceMappings", "RootDeviceName", "VirtualizationType",
-		"ImdsSupport", "EnaSupport", "SriovNetSupport", "TpmSupport", "TagSpecifications"); err != nil {
+		"ImdsSupport", "EnaSupport", "SriovNetSupport", "TpmSupport", "UefiData", "TagSpecifications"); err != nil {
 		return image, err
 	}
 	if err := checkDescription(in.Description); err != nil {
@@ -251,6 +255,11 @@ func (s *Service) DescribeImageAttribute(ctx context.Context, c *principal.Calle
 		out.TpmSupport = &types.AttributeValue{}
 		if image.TPM {
 			out.TpmSupport = value(tpmSupport(true))
+		}
+	case types.ImageAttributeNameUefiData:
+		out.UefiData = &types.AttributeValue{}
+		if image.Variables != nil {
+			out.UefiData = value(base64.StdEncoding.EncodeToString(image.Variables))
 		}
 	case types.ImageAttributeNameSriovNetSupport:
 		out.SriovNetSupport = value("simple")

@@ -32,7 +32,7 @@ type rig struct {
 }
 
 func newRig(t testing.TB) *rig {
-	r := &rig{Rig: ec2test.New(t), console: "login:", variables: "vars"}
+	r := &rig{Rig: ec2test.New(t), console: "login:", variables: flashOf(t)}
 	for _, m := range ec2test.Members() {
 		r.nodes = append(r.nodes, NodeInfo{ID: m.ID, Zone: m.Zone, Caps: []string{CapEC2, CapEBS}, Alive: true, VCPUs: 8, MemoryMiB: 8192})
 	}

@@ -30,6 +30,8 @@ type Meta struct {
 	// Archs are the architectures that its guests can have, with EC2's names; none means x86_64 alone, as with earlier versions.
 	Archs []string `cbor:"16,keyasint,omitempty"`
 	TPM   bool     `cbor:"17,keyasint,omitempty"` // its guests can have one
+	// SecureBoot are the architectures for which it has firmware with Secure Boot.
+	SecureBoot []string `cbor:"18,keyasint,omitempty"`
 }
 
 const metaVersion = 1

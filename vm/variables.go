@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/uefivars"
 	"hive/vm/qemu"
 )
 
@@ -25,16 +26,26 @@ const (
 
 // firmware returns the UEFI for a guest, with its own copy of the variables.
 func (g *guest) firmware(r record) (qemu.Firmware, error) {
-	f, err := qemu.FindFirmware(r.Arch)
+	find := qemu.FindFirmware
+	if r.SecureBoot {
+		find = qemu.FindSecureFirmware
+	}
+	f, err := find(r.Arch)
 	if err != nil {
 		return f, err
 	}
 	if err := os.MkdirAll(g.dir, 0o700); err != nil { // a guest that comes from another node has none yet
 		return f, err
 	}
-	own := qemu.Firmware{Code: f.Code, Vars: g.file(varsFile)}
+	own := qemu.Firmware{Code: f.Code, Vars: g.file(varsFile), Secure: f.Secure}
 	_, err = os.Stat(own.Vars)
 	if here := err == nil; here && (r.variables.Vars == nil || r.variables.Node == g.a.cfg.Node) {
+		return own, nil
+	}
+	if r.SecureBoot { // it never begins without its variables, because it would then boot anything
+		if err := g.secureVariables(r.variables, f.Vars); err != nil {
+			return f, fmt.Errorf("firmware's variables: %w", err)
+		}
 		return own, nil
 	}
 	if r.variables.Vars != nil {
@@ -52,6 +63,25 @@ func (g *guest) firmware(r record) (qemu.Firmware, error) {
 		return f, fmt.Errorf("firmware's variables: %w", err)
 	}
 	return own, nil
+}
+
+// secureVariables gives a guest with Secure Boot what a node has saved, or else the variables of its image.
+func (g *guest) secureVariables(kept fsm.UEFIVariables, template string) error {
+	if kept.Vars != nil {
+		return g.writeVariables(kept.Vars, template)
+	}
+	vars, err := uefivars.Decode(kept.First, nil)
+	if err != nil {
+		return err
+	}
+	form, zeros, err := readVariables(template)
+	if err == nil {
+		form, err = uefivars.ToFlash(form, vars)
+	}
+	if err != nil {
+		return err
+	}
+	return g.placeVariables(form, int64(len(form))+zeros)
 }
 
 // readVariables returns a file of variables without the zeros at its end, and their number. The file for arm64 is as large as the machine's flash

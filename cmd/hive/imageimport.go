@@ -21,7 +21,8 @@ import (
 type importOptions struct {
 	imageTarget
 	name, description, boot, arch, scratch string
-	tpm                                    bool
+	tpm, secure                            bool
+	uefiData                               string // with --secure-boot
 }
 
 func imageImportCommand() *cli.Command {
@@ -35,6 +36,7 @@ there is an EFI system partition, else legacy-bios.
 ` + imageTargetHelp + `
 Examples:
   hive image import debian-12-generic-amd64.qcow2 --name debian-12
+  hive image import debian-12-generic-amd64.qcow2 --name trusted --secure-boot --tpm
   hive image import appliance.ova --name shop
   hive image import disk.raw --name mine --boot-mode legacy-bios --output json`,
 		Flags: append([]cli.Flag{
@@ -43,6 +45,7 @@ Examples:
 			&cli.StringFlag{Name: "boot-mode", Usage: "uefi or legacy-bios `MODE` (default: as the disk is made)", Destination: &o.boot},
 			&cli.StringFlag{Name: "arch", Value: "x86_64", Usage: "x86_64 or arm64 `ARCHITECTURE`", Destination: &o.arch},
 			&cli.BoolFlag{Name: "tpm", Usage: "give each instance of the image a TPM 2.0; it needs uefi", Destination: &o.tpm},
+			&cli.BoolFlag{Name: "secure-boot", Usage: "boot only what Microsoft's or this machine's distribution's keys have signed; it needs uefi", Destination: &o.secure},
 			&cli.StringFlag{Name: "scratch", Usage: "`DIR` for the disk while it is converted (default: the system's for temporary files)", Destination: &o.scratch},
 		}, o.imageTarget.flags()...),
 		Action: func(c *cli.Context) error { return runImageImport(c, o) },
@@ -51,14 +54,15 @@ Examples:
 
 // importedImage is the answer of `hive image import`.
 type importedImage struct {
-	ID       string `json:"image_id"`
-	Name     string `json:"name"`
-	Snapshot string `json:"snapshot_id"`
-	Size     int64  `json:"size_gib"`
-	BootMode string `json:"boot_mode"`
-	Arch     string `json:"architecture"`
-	Sent     int64  `json:"sent_bytes"`
-	TPM      bool   `json:"tpm,omitempty"`
+	ID         string `json:"image_id"`
+	Name       string `json:"name"`
+	Snapshot   string `json:"snapshot_id"`
+	Size       int64  `json:"size_gib"`
+	BootMode   string `json:"boot_mode"`
+	Arch       string `json:"architecture"`
+	Sent       int64  `json:"sent_bytes"`
+	TPM        bool   `json:"tpm,omitempty"`
+	SecureBoot bool   `json:"secure_boot,omitempty"`
 	// More are the snapshots of an appliance's further disks.
 	More []string `json:"more_snapshot_ids,omitempty"`
 }
@@ -84,6 +88,12 @@ func runImageImport(c *cli.Context, o importOptions) error {
 		return usagef("--boot-mode %q: give %s or %s", o.boot, bootUEFI, bootBIOS)
 	case o.boot == bootBIOS && o.arch == "arm64":
 		return usagef("--boot-mode %s: machines of arm64 boot by %s", bootBIOS, bootUEFI)
+	}
+	if o.secure {
+		var err error
+		if o.uefiData, err = microsoftKeys(o.arch); err != nil {
+			return err
+		}
 	}
 	client, err := o.client(c)
 	if err != nil {
@@ -124,14 +134,14 @@ func importDisks(ctx context.Context, client imageClient, out output, disks disk
 			return importedImage{}, err
 		}
 	}
-	if o.tpm && boot != bootUEFI {
-		return importedImage{}, usagef("--tpm needs the boot mode %s, and this image would boot by %s: %s", bootUEFI, boot, why)
+	if (o.tpm || o.secure) && boot != bootUEFI {
+		return importedImage{}, usagef("--tpm and --secure-boot need the boot mode %s, and this image would boot by %s: %s", bootUEFI, boot, why)
 	}
-	done := importedImage{Name: o.name, Size: root.gib(), BootMode: boot, Arch: o.arch, TPM: o.tpm}
+	done := importedImage{Name: o.name, Size: root.gib(), BootMode: boot, Arch: o.arch, TPM: o.tpm, SecureBoot: o.secure}
 	out.say("%s: %d bytes of %s, an image of %d GiB that boots by %s: %s", root.name, root.size, root.format, done.Size, boot, why)
 	err := client.uploadAll(ctx, out, disks, &done)
 	if err == nil {
-		done.ID, err = client.register(ctx, done, o.description)
+		done.ID, err = client.register(ctx, done, o)
 	}
 	if err != nil {
 		for _, snapshot := range done.snapshots() {
@@ -180,7 +190,7 @@ func (i imageClient) startSnapshot(ctx context.Context, d *disk, name string) (s
 	return answer.SnapshotId, err
 }
 
-func (i imageClient) register(ctx context.Context, x importedImage, description string) (string, error) {
+func (i imageClient) register(ctx context.Context, x importedImage, o importOptions) (string, error) {
 	const root = "/dev/sda1"
 	params := url.Values{
 		"Name": {x.Name}, "Architecture": {x.Arch}, "BootMode": {x.BootMode}, "RootDeviceName": {root}, "VirtualizationType": {"hvm"},
@@ -199,8 +209,11 @@ func (i imageClient) register(ctx context.Context, x importedImage, description 
 	if x.TPM {
 		params.Set("TpmSupport", "v2.0")
 	}
-	if description != "" {
-		params.Set("Description", description)
+	if x.SecureBoot {
+		params.Set("UefiData", o.uefiData)
+	}
+	if o.description != "" {
+		params.Set("Description", o.description)
 	}
 	var answer struct {
 		ID string `xml:"imageId"`

@@ -58,6 +58,7 @@ func Examine(ctx context.Context, h Host, now func(step string)) (out []Finding)
 	now("QEMU and KVM")
 	add(emulation(ctx)...)
 	add(tpm(swtpm.Find()))
+	add(secureBoot(qemu.FindSecureFirmware(qemu.HostArch())))
 	for _, arch := range h.Emulate {
 		add(otherArchitecture(arch, qemu.Emulates(ctx, arch)))
 	}

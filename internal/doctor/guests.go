@@ -85,6 +85,15 @@ func tpm(binary string, missing error) Finding {
 	return fine("TPM", "instances can have one, by %s", binary)
 }
 
+// secureBoot judges whether instances can have Secure Boot. missing is the reason if there is no firmware for it.
+func secureBoot(f qemu.Firmware, missing error) Finding {
+	if missing != nil {
+		return Finding{Check: "Secure Boot", Grade: Warning, What: missing.Error(), Costs: "Instances of images with UEFI variables do not run here.",
+			Do: "Install it, and start the daemon again."}
+	}
+	return fine("Secure Boot", "instances can have it, by %s", f.Code)
+}
+
 var versionNumber = regexp.MustCompile(`version (\d+)\.\d+(\.\d+)?`)
 
 func version(ctx context.Context, binary string) Finding {

@@ -17,6 +17,7 @@ import (
 	"hive/fsm"
 	"hive/iam/principal"
 	"hive/internal/cluster"
+	"hive/internal/uefivars"
 	"hive/internal/vfs"
 	"hive/s3"
 	"hive/vm"
@@ -29,7 +30,7 @@ func (n *Node) openEC2(volumes *ebs.Manager, objects *s3.Service) (*ec2.Service,
 		Region: n.cfg.Region, Node: n.cfg.Node, Control: everywhere{hopeful{n.control}}, Nodes: n.hosts, NodesChanged: n.gossip.Changed, OtherZones: func() bool { return n.tuning.Load().OtherZones }, Storage: volumes, Keys: n.keys, Console: n.console, Screen: n.screen, Interrupt: n.interrupt, Variables: n.variables,
 		Objects: objectReader{objects}.open, Unpack: image.Unpack, ToRaw: toRaw, Store: exportStore{objects, n.cfg.Region}, Blocks: snapshotBlocks{volumes}, FromRaw: image.FromRaw, Scratch: n.dir.path("scratch"), Room: n.scratchRoom, Leader: n.control.IsLeader,
 		Replicas: ebs.LogCopies, NodeLostAfter: nodeLostAfter, Stalled: stalledVolumes{n, volumes}.ask, Clock: time.Now, Rand: rand.Reader, Log: n.log,
-		Upgraded: n.upgraded, Trace: n.trace, MayUseKey: n.mayUseKey(),
+		Dictionary: uefivars.HostDictionary, Upgraded: n.upgraded, Trace: n.trace, MayUseKey: n.mayUseKey(),
 	})
 	return service, ec2.NewDirect(service, snapshotBlocks{volumes})
 }
@@ -50,7 +51,7 @@ func (n *Node) hosts() []ec2.NodeInfo {
 		})
 		out = append(out, ec2.NodeInfo{
 			ID: m.Node, Zone: m.Meta.Zone, Caps: caps, Alive: n.alive(m.Node), VCPUs: m.Meta.VCPUs, MemoryMiB: m.Meta.Guests, Archs: m.Meta.Archs,
-			TPM: m.Meta.TPM,
+			TPM: m.Meta.TPM, SecureBoot: m.Meta.SecureBoot,
 		})
 	}
 	return out

@@ -9,6 +9,7 @@ import (
 	"hive/fsm"
 	"hive/gossip"
 	"hive/raftnode"
+	"hive/vm/qemu"
 	"hive/vm/swtpm"
 )
 
@@ -33,7 +34,7 @@ func (n *Node) openGossip(ctx context.Context) error {
 		Meta: gossip.Meta{
 			Addr: net.JoinHostPort(n.cfg.Advertise, ClusterPort), Caps: n.cfg.Caps, Version: Version, Zone: n.cfg.Zone,
 			Kinds: fsm.Vocabulary(), Level: fsm.Level, Era: n.cfg.Era, CPUs: runtime.NumCPU(), VCPUs: limits.VCPUs, Guests: limits.MemoryMiB, VXLAN: limits.VXLANPort,
-			Holds: holds, Disk: holds, Archs: archs, TPM: noTPM == nil,
+			Holds: holds, Disk: holds, Archs: archs, TPM: noTPM == nil, SecureBoot: qemu.SecureArchs(),
 		},
 	})
 	return err

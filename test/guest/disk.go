@@ -30,7 +30,11 @@ func (p platform) bootPackages() []string {
 	if !p.bios {
 		return []string{"systemd-boot-efi"}
 	}
-	return []string{"systemd-boot-efi", "syslinux", "syslinux-common"}
+	names := []string{"systemd-boot-efi", "syslinux", "syslinux-common"}
+	if p.signed {
+		names = append(names, "shim-signed", "grub-efi-amd64-signed")
+	}
+	return names
 }
 
 // write creates the qcow2 file out. The boot packages must be unpacked.
@@ -88,6 +92,13 @@ func (d disk) writeESP(ctx context.Context, w *workshop) error {
 		}
 		files[path] = w.path("boot", path)
 	}
+	dirs := []string{"::/EFI", "::/EFI/BOOT", "::/loader", "::/loader/entries"}
+	if w.apt.signed {
+		if err := d.signedLoaders(w, files); err != nil {
+			return err
+		}
+		dirs = append(dirs, "::/EFI/debian", "::/EFI/ubuntu")
+	}
 	img := w.path("esp.img")
 	if err := sized(img, d.espMiB); err != nil {
 		return err
@@ -95,7 +106,7 @@ func (d disk) writeESP(ctx context.Context, w *workshop) error {
 	if err := w.run(ctx, "mkfs.vfat", "-F", "16", "-h", "2048", "-n", "ESP", img); err != nil {
 		return err
 	}
-	if err := w.run(ctx, "mmd", "-i", img, "::/EFI", "::/EFI/BOOT", "::/loader", "::/loader/entries"); err != nil {
+	if err := w.run(ctx, "mmd", append([]string{"-i", img}, dirs...)...); err != nil {
 		return err
 	}
 	for path, file := range files {

@@ -25,11 +25,12 @@ import (
 const (
 	TinyImage    = "tiny"
 	TinyARMImage = "arm64-tiny"
+	SignedImage  = "signed-tiny"
 	DebianImage  = "debian"
 )
 
 // ErrImage means that no image has the name.
-var ErrImage = errors.New("no such image: tiny, arm64-tiny or debian")
+var ErrImage = errors.New("no such image: tiny, arm64-tiny, signed-tiny or debian")
 
 // recipe has all files from which an image is built. A change in them results in a new image.
 //
@@ -49,6 +50,8 @@ func images(name string) (image, error) {
 		return image{amd64(), tinyPackages, buildTiny}, nil
 	case TinyARMImage:
 		return image{arm64(), tinyPackages, buildTiny}, nil
+	case SignedImage:
+		return image{signed(), tinyPackages, buildTiny}, nil
 	case DebianImage:
 		return image{amd64(), debianPackages, buildDebian}, nil
 	}
@@ -61,6 +64,9 @@ func Tiny(t testing.TB) string { return file(t, TinyImage) }
 
 // TinyARM is Tiny for arm64. Other than it, it has no BIOS.
 func TinyARM(t testing.TB) string { return file(t, TinyARMImage) }
+
+// Signed is Tiny with loaders that Secure Boot with Microsoft's keys accepts.
+func Signed(t testing.TB) string { return file(t, SignedImage) }
 
 // Debian returns the qcow2 file of the image with systemd and cloud-init. Its user is debian or ubuntu, as
 // cloud-init's default is.

@@ -20,6 +20,7 @@ type platform struct {
 	boot    string   // systemd-boot
 	root    string   // sgdisk's type of a root partition
 	bios    bool     // it has one
+	signed  bool     // it boots by shim and GRUB, not by systemd-boot
 	serial  string   // console
 	quirks  string   // further words for the kernel
 }

@@ -58,6 +58,9 @@ func buildTiny(ctx context.Context, w *workshop, out string) error {
 		return err
 	}
 	d := disk{kernel: vmlinuz, initrd: w.path("initrd"), cmdline: w.apt.cmdline(), root: w.path("root"), espMiB: mibFor(size, 8) + 2, rootMiB: 32}
+	if w.apt.signed {
+		d.espMiB += 6
+	}
 	return d.write(ctx, w, out)
 }
 
@@ -88,7 +91,7 @@ func tinyInitrd(ctx context.Context, w *workshop, busybox string) error {
 			return err
 		}
 	}
-	for _, name := range tinyExtras {
+	for _, name := range w.apt.modules() {
 		if _, ok := known.files[name]; !ok {
 			continue
 		}

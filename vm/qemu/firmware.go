@@ -18,27 +18,59 @@ var (
 
 // Firmware is a UEFI in two files: the code, and a template of the variables. Each guest gets its own copy of the
 // variables.
-type Firmware struct{ Code, Vars string }
+type Firmware struct {
+	Code, Vars string
+	Secure     bool // it enforces Secure Boot once keys are enrolled. The template then has Microsoft's
+}
 
-// firmwares lists where distributions install UEFI, the preferred ones first. Builds with secure boot are left out
-// because they need SMM.
+// firmwares lists where distributions install UEFI, the preferred ones first. Builds with Secure Boot are only for
+// the guests that ask for it, because they need SMM, which not every host's KVM has.
 var firmwares = map[string][]Firmware{ //nolint:gochecknoglobals // a table, never written
 	X86: {
-		{"/usr/share/OVMF/OVMF_CODE_4M.fd", "/usr/share/OVMF/OVMF_VARS_4M.fd"}, // Debian 12, Ubuntu 22.04 and later
-		{"/usr/share/OVMF/OVMF_CODE.fd", "/usr/share/OVMF/OVMF_VARS.fd"},       // Debian 11, Ubuntu 20.04
-		{"/usr/share/edk2/ovmf/OVMF_CODE.fd", "/usr/share/edk2/ovmf/OVMF_VARS.fd"},
-		{"/usr/share/edk2/x64/OVMF_CODE.4m.fd", "/usr/share/edk2/x64/OVMF_VARS.4m.fd"},
+		{Code: "/usr/share/OVMF/OVMF_CODE_4M.fd", Vars: "/usr/share/OVMF/OVMF_VARS_4M.fd"}, // Debian 12, Ubuntu 22.04 and later
+		{Code: "/usr/share/OVMF/OVMF_CODE.fd", Vars: "/usr/share/OVMF/OVMF_VARS.fd"},       // Debian 11, Ubuntu 20.04
+		{Code: "/usr/share/edk2/ovmf/OVMF_CODE.fd", Vars: "/usr/share/edk2/ovmf/OVMF_VARS.fd"},
+		{Code: "/usr/share/edk2/x64/OVMF_CODE.4m.fd", Vars: "/usr/share/edk2/x64/OVMF_VARS.4m.fd"},
 	},
 	ARM: {
-		{"/usr/share/AAVMF/AAVMF_CODE.no-secboot.fd", "/usr/share/AAVMF/AAVMF_VARS.fd"},
-		{"/usr/share/AAVMF/AAVMF_CODE.fd", "/usr/share/AAVMF/AAVMF_VARS.fd"},
-		{"/usr/share/edk2/aarch64/QEMU_EFI-pflash.raw", "/usr/share/edk2/aarch64/vars-template-pflash.raw"},
+		{Code: "/usr/share/AAVMF/AAVMF_CODE.no-secboot.fd", Vars: "/usr/share/AAVMF/AAVMF_VARS.fd"},
+		{Code: "/usr/share/AAVMF/AAVMF_CODE.fd", Vars: "/usr/share/AAVMF/AAVMF_VARS.fd"},
+		{Code: "/usr/share/edk2/aarch64/QEMU_EFI-pflash.raw", Vars: "/usr/share/edk2/aarch64/vars-template-pflash.raw"},
 	},
 }
 
+// secureFirmwares are the builds with Secure Boot.
+var secureFirmwares = map[string][]Firmware{ //nolint:gochecknoglobals // a table, never written
+	X86: {
+		{Code: "/usr/share/OVMF/OVMF_CODE_4M.secboot.fd", Vars: "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"},
+		{Code: "/usr/share/edk2/ovmf/OVMF_CODE.secboot.fd", Vars: "/usr/share/edk2/ovmf/OVMF_VARS.secboot.fd"},
+	},
+	ARM: {{Code: "/usr/share/AAVMF/AAVMF_CODE.ms.fd", Vars: "/usr/share/AAVMF/AAVMF_VARS.ms.fd"}},
+}
+
 // FindFirmware returns this host's UEFI for an architecture. ErrNoFirmware names the package that provides it.
-func FindFirmware(arch string) (Firmware, error) {
-	for _, f := range firmwares[arch] {
+func FindFirmware(arch string) (Firmware, error) { return firstOf(firmwares[arch], arch) }
+
+// FindSecureFirmware is FindFirmware for the build with Secure Boot.
+func FindSecureFirmware(arch string) (Firmware, error) {
+	f, err := firstOf(secureFirmwares[arch], arch)
+	if err != nil {
+		return f, fmt.Errorf("for Secure Boot, %w", err)
+	}
+	f.Secure = true
+	return f, nil
+}
+
+// SecureArchs returns the architectures for which this host has firmware with Secure Boot.
+func SecureArchs() []string {
+	return slices.DeleteFunc([]string{X86, ARM}, func(arch string) bool {
+		_, err := FindSecureFirmware(arch)
+		return err != nil
+	})
+}
+
+func firstOf(list []Firmware, arch string) (Firmware, error) {
+	for _, f := range list {
 		if exists(f.Code) && exists(f.Vars) {
 			return f, nil
 		}

@@ -164,7 +164,13 @@ func (s Spec) machine(a *args) {
 	a.add("-name", "guest="+comma(s.Name))
 	a.add("-no-user-config", "-nodefaults")
 	a.add("-display", "none")
-	machine := cmp.Or(s.Machine, "q35") + ",smm=off,graphics=off,dump-guest-core=off"
+	smm := "off"
+	if s.Firmware.Secure && s.Arch == X86 {
+		// Only code in System Management Mode may write the variables. Otherwise the guest's kernel could replace the keys.
+		smm = "on"
+		a.add("-global", "driver=cfi.pflash01,property=secure,value=on")
+	}
+	machine := cmp.Or(s.Machine, "q35") + ",smm=" + smm + ",graphics=off,dump-guest-core=off"
 	if s.Arch == ARM {
 		machine = cmp.Or(s.Machine, "virt") + ",gic-version=max,dump-guest-core=off"
 	}
