@@ -212,7 +212,7 @@ var rooms = []room{
 		"a look at a disk's first sectors, for the command and the service alike"},
 	{"hive/internal/awscall", "", "github.com/aws/aws-sdk-go-v2/aws/...",
 		"signed AWS requests for commands, without the SDK's clients"},
-	{"hive/internal/doctor", "hive/net/dataplane hive/vm/cgroup hive/vm/qemu hive/vm/swtpm", "golang.org/x/sys/...",
+	{"hive/internal/doctor", "hive/net/dataplane hive/vm/cgroup hive/vm/qemu hive/vm/swtpm hive/vm/vfio", "golang.org/x/sys/...",
 		"looks at this host as the agents for instances do, without a node: cmd uses it before there is one"},
 	{"hive/internal/backup", "hive/fsm hive/internal/cluster hive/internal/seal", "filippo.io/age github.com/aws/aws-sdk-go-v2/aws/...",
 		"an archive of states: it is handed what it writes, and hands back what it reads"},

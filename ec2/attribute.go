@@ -299,7 +299,7 @@ func changeType(name string) modification {
 		if t.Arch != r.Arch {
 			return base.Invalid("The architecture '%s' of the specified instance type does not match the architecture '%s' of the instance.", t.Arch, r.Arch)
 		}
-		cmd.Type, cmd.VCPUs, cmd.Memory = t.Name, t.VCPUs, t.Memory
+		cmd.Type, cmd.VCPUs, cmd.Memory, cmd.GPUs = t.Name, t.VCPUs, t.Memory, t.GPUs
 		return nil
 	}
 }

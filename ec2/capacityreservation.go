@@ -139,6 +139,9 @@ func (s *Service) reservationAsked(in *sdk.CreateCapacityReservationInput) (x fs
 	if err != nil {
 		return x, err
 	}
+	if typ.GPUs > 0 {
+		return x, base.Bad(base.CodeUnsupported, "The GPUs of the instance type %s cannot be reserved.", typ.Name)
+	}
 	x = fsm.CapacityReservation{
 		Type: typ.Name, VCPUs: typ.VCPUs, Memory: typ.Memory, Count: aws.ToInt32(in.InstanceCount), State: fsm.ReservationActive, Created: s.Now(),
 		EBSOptimized: aws.ToBool(in.EbsOptimized),

@@ -37,11 +37,12 @@ type NodeInfo struct {
 	Zone       string
 	Caps       []string
 	Alive      bool
-	VCPUs      int      // that instances can have
-	MemoryMiB  int64    // that instances can have
-	Archs      []string // that its guests can have; none means x86_64 alone
-	TPM        bool     // its guests can have one
-	SecureBoot []string // architectures for which it has such firmware
+	VCPUs      int            // that instances can have
+	MemoryMiB  int64          // that instances can have
+	Archs      []string       // that its guests can have; none means x86_64 alone
+	TPM        bool           // its guests can have one
+	SecureBoot []string       // architectures for which it has such firmware
+	GPUs       map[string]int // how many it has for each family of types
 }
 
 // hosts tells whether instances can be started on the node.

@@ -16,7 +16,7 @@ import (
 	"hive/iam/principal"
 )
 
-// runnable are the types whose architecture a member's guests can have.
+// runnable are the types for which a member has the architecture and the GPUs.
 func (s *Service) runnable() []instanceType {
 	nodes := s.cfg.Nodes()
 	var out []instanceType
@@ -31,7 +31,7 @@ func (s *Service) runnable() []instanceType {
 
 // runsOn tells whether a node runs instances of the type, if it is large enough.
 func (t instanceType) runsOn(n NodeInfo) bool {
-	return slices.Contains(n.Caps, CapEC2) && n.runs(t.Arch)
+	return slices.Contains(n.Caps, CapEC2) && n.runs(t.Arch) && n.GPUs[fsm.Family(t.Name)] >= t.GPUs
 }
 
 // fits tells whether a node that was empty could run an instance of the type.
@@ -171,6 +171,7 @@ func typeOut(t instanceType) types.InstanceTypeInfo {
 			AttachmentLimitType: types.AttachmentLimitTypeDedicated, EbsOptimizedSupport: types.EbsOptimizedSupportDefault,
 			EncryptionSupport: types.EbsEncryptionSupportSupported, MaximumEbsAttachments: aws.Int32(maxAttachments), NvmeSupport: types.EbsNvmeSupportUnsupported,
 		},
+		GpuInfo:    t.gpuInfo(),
 		MemoryInfo: &types.MemoryInfo{SizeInMiB: aws.Int64(t.Memory)},
 		NetworkInfo: &types.NetworkInfo{
 			EfaSupported: aws.Bool(false), EnaSrdSupported: aws.Bool(false), EnaSupport: types.EnaSupportSupported, EncryptionInTransitSupported: aws.Bool(false),

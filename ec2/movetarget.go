@@ -50,5 +50,6 @@ func (s *Service) theTarget(v *fsm.View, i fsm.Instance, want fsm.NodeID) ([]spo
 	if no := s.fits(v, i)[at].No; no != "" {
 		return nil, fmt.Errorf("%w: %s %s", ErrNoTarget, want, no)
 	}
-	return []spot{{NodeInfo: s.node(want)}}, nil
+	n := s.node(want)
+	return []spot{{NodeInfo: n, gpus: gpusFor(v, i).of(n)}}, nil
 }

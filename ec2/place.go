@@ -17,7 +17,8 @@ type demand struct {
 	memory int64 // MiB
 	arch   string
 	tpm    bool
-	secure bool     // firmware with Secure Boot
+	secure bool // firmware with Secure Boot
+	gpus   gpuDemand
 	zones  []string // that it may be in
 	with   company  // its placement group
 
@@ -27,6 +28,7 @@ type demand struct {
 // room is a node with what it has left.
 type room struct {
 	NodeInfo
+	gpus   int
 	vcpus  int
 	memory int64 // MiB
 }
@@ -38,7 +40,7 @@ func place(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want demand, n i
 	var rooms []room
 	for _, node := range hostsFor(nodes, want) {
 		u := used(node.ID)
-		rooms = append(rooms, room{node, node.VCPUs - u.VCPUs, node.MemoryMiB - u.Memory})
+		rooms = append(rooms, room{NodeInfo: node, gpus: want.gpus.left(node), vcpus: node.VCPUs - u.VCPUs, memory: node.MemoryMiB - u.Memory})
 	}
 	var out []spot
 	want.with.on, want.reserved.rooms = maps.Clone(want.with.on), slices.Clone(want.reserved.rooms)
@@ -47,7 +49,8 @@ func place(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want demand, n i
 		if best < 0 {
 			break
 		}
-		chosen := spot{NodeInfo: rooms[best].NodeInfo, partition: partition}
+		chosen := spot{NodeInfo: rooms[best].NodeInfo, partition: partition, gpus: want.gpus.of(rooms[best].NodeInfo)}
+		rooms[best].gpus -= want.gpus.count
 		if at := want.reserved.on(chosen.ID); at >= 0 {
 			want.reserved.rooms[at].free--
 			chosen.reservation = want.reserved.rooms[at].id
@@ -80,13 +83,15 @@ func (n NodeInfo) lacks(want demand) string {
 		return "has no swtpm for the instance's TPM (install it there, and start the daemon again)"
 	case want.secure && !slices.Contains(n.SecureBoot, want.arch):
 		return "has no firmware with Secure Boot (hive doctor on that node names the package)"
+	case want.gpus.of(n) < want.gpus.count:
+		return want.gpus.missing(n)
 	}
 	return ""
 }
 
 // demandOf returns what an instance needs of any node.
-func demandOf(i fsm.Instance) demand {
-	return demand{vcpus: i.VCPUs, memory: i.Memory, arch: i.Arch, tpm: i.TPM, secure: i.SecureBoot}
+func demandOf(v *fsm.View, i fsm.Instance) demand {
+	return demand{vcpus: i.VCPUs, memory: i.Memory, arch: i.Arch, tpm: i.TPM, secure: i.SecureBoot, gpus: gpusFor(v, i)}
 }
 
 // remembered asks used once for each node.
@@ -121,7 +126,7 @@ func bestRoom(rooms []room, want *demand) (best, partition int) {
 
 // fits tells whether a node has room, which may be reserved.
 func (d *demand) fits(r *room) bool {
-	return d.reserved.on(r.ID) >= 0 || !d.reserved.only && r.vcpus >= d.vcpus && r.memory >= d.memory
+	return d.reserved.on(r.ID) >= 0 || !d.reserved.only && r.vcpus >= d.vcpus && r.memory >= d.memory && r.gpus >= d.gpus.count
 }
 
 // better tells whether a node suits an instance better than another: reserved room is used first.
@@ -160,7 +165,7 @@ func roomier(a, b *room) bool {
 func capacities(chosen []spot) []fsm.NodeCapacity {
 	var out []fsm.NodeCapacity
 	for _, n := range chosen {
-		c := fsm.NodeCapacity{Node: n.ID, VCPUs: n.VCPUs, Memory: n.MemoryMiB}
+		c := fsm.NodeCapacity{Node: n.ID, VCPUs: n.VCPUs, Memory: n.MemoryMiB, GPUs: n.gpus}
 		if !slices.Contains(out, c) {
 			out = append(out, c)
 		}

@@ -14,6 +14,7 @@ import (
 // spot is the node of an instance, its partition if its placement group has some, and the capacity reservation whose room it gets.
 type spot struct {
 	NodeInfo
+	gpus        int // that the node has for the type
 	partition   int
 	reservation fsm.CapacityReservationID
 }

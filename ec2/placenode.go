@@ -24,7 +24,7 @@ func (s *Service) membersFor(v *fsm.View, nics []fsm.InterfaceID) []NodeInfo {
 func (s *Service) placeAgain(v *fsm.View, i fsm.Instance, without ...fsm.NodeID) []spot {
 	used := func(id fsm.NodeID) fsm.NodeUse { return fsm.UseOf(v, id) }
 	nodes := slices.DeleteFunc(s.membersFor(v, interfaceIDs(fsm.InterfacesOf(v, i.ID))), func(n NodeInfo) bool { return slices.Contains(without, n.ID) })
-	want := demandOf(i)
+	want := demandOf(v, i)
 	want.zones, want.with = []string{i.Zone}, companyOf(v, i.PlacementGroup, i.Partition, i.ID)
 	if !i.Runs() { // otherwise it brings its room along
 		want.reserved = reservedFor(v, i)

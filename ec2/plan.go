@@ -75,7 +75,7 @@ func (s *Service) plan(v *fsm.View, l *launch) (*fsm.LaunchInstances, error) {
 	if err != nil {
 		return nil, err
 	}
-	want := demandOf(l.machine(image))
+	want := demandOf(v, l.machine(image))
 	want.with = with
 	chosen, err := s.nodesFor(v, l, where, want)
 	if err != nil {
@@ -96,7 +96,7 @@ func (s *Service) plan(v *fsm.View, l *launch) (*fsm.LaunchInstances, error) {
 
 // machine returns as much of an instance of a launch as decides which nodes can run it.
 func (l *launch) machine(image fsm.Image) fsm.Instance {
-	return fsm.Instance{Type: l.typ.Name, VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: l.typ.Arch, TPM: image.TPM, SecureBoot: image.Variables != nil}
+	return fsm.Instance{Type: l.typ.Name, VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: l.typ.Arch, GPUs: l.typ.GPUs, TPM: image.TPM, SecureBoot: image.Variables != nil}
 }
 
 // nodesFor chooses the nodes of a launch.
@@ -402,7 +402,7 @@ func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n
 	i := fsm.Instance{
 		ID: fsm.InstanceID(id), Account: base.Account(l.caller), LaunchIndex: n, Image: a.image.ID, Type: l.typ.Name,
 		VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: a.image.Arch, BootMode: a.image.BootMode, RootDevice: a.image.RootDevice,
-		TPM: a.image.TPM, SecureBoot: a.image.Variables != nil,
+		TPM: a.image.TPM, SecureBoot: a.image.Variables != nil, GPUs: l.typ.GPUs,
 		Zone: node.Zone, Node: node.ID, VPC: a.site.vpc, Subnet: subnet.ID, Interface: nic.ID, Address: a.addresses[n],
 		KeyName: a.key.Name, PublicKey: a.key.PublicKey, UserData: l.userData, Metadata: a.metadata,
 		OnShutdown: l.onShutdown, Launched: now, Created: now, Changed: now, Protected: l.protected, Unstopped: l.unstopped, Detailed: l.detailed, StaysDown: l.staysDown, Standard: l.standard,

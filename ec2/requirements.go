@@ -87,7 +87,7 @@ func (t instanceType) meets(want *types.InstanceRequirementsRequest) bool {
 		between(int32(network.LimitOf(t.Name).Interfaces), nics.Min, nics.Max) &&
 		(len(want.InstanceGenerations) == 0 || slices.Contains(want.InstanceGenerations, generation)) &&
 		(len(want.AllowedInstanceTypes) == 0 || slices.ContainsFunc(want.AllowedInstanceTypes, named)) && !slices.ContainsFunc(want.ExcludedInstanceTypes, named) &&
-		burstPermitted(want.BurstablePerformance, t.Burst) && !wantsHardware(want)
+		burstPermitted(want.BurstablePerformance, t.Burst) && t.meetsAccelerators(want) && !wantsHardware(want)
 }
 
 // burstPermitted tells whether a type may be as burstable as it is: without a word those that are burstable are left out.
@@ -101,13 +101,11 @@ func burstPermitted(want types.BurstablePerformance, is bool) bool {
 	return !is
 }
 
-// wantsHardware tells whether requirements ask for what no type has: accelerators, disks of the host, a whole host, hibernation, or
+// wantsHardware tells whether requirements ask for what no type has: disks of the host, a whole host, hibernation, or
 // encryption by the network card.
 func wantsHardware(want *types.InstanceRequirementsRequest) bool {
-	accelerators, memory, disks := valueOf(want.AcceleratorCount), valueOf(want.AcceleratorTotalMemoryMiB), valueOf(want.TotalLocalStorageGB)
-	return !between(0, accelerators.Min, accelerators.Max) || !between(0, memory.Min, memory.Max) || !between(0, disks.Min, disks.Max) ||
-		len(want.AcceleratorManufacturers)+len(want.AcceleratorNames)+len(want.AcceleratorTypes) > 0 ||
-		want.LocalStorage == types.LocalStorageRequired || want.BareMetal == types.BareMetalRequired ||
+	disks := valueOf(want.TotalLocalStorageGB)
+	return !between(0, disks.Min, disks.Max) || want.LocalStorage == types.LocalStorageRequired || want.BareMetal == types.BareMetalRequired ||
 		aws.ToBool(want.RequireHibernateSupport) || aws.ToBool(want.RequireEncryptionInTransit)
 }
 

@@ -22,6 +22,7 @@ type instanceType struct {
 	Threads int  // per core
 	Burst   bool // what AWS calls burstable
 	Current bool // generation
+	GPUs    int
 	TPM     bool // a node that runs the type has swtpm; set by runnable
 }
 
@@ -84,6 +85,7 @@ var (
 		family(instanceType{Name: "m3", Arch: archX86, Threads: 2}, thirdSizes),
 		family(instanceType{Name: "m4", Arch: archX86, Threads: 2}, generalSizes),
 		family(instanceType{Name: "c4", Arch: archX86, Threads: 2}, fourthCompute),
+		gpuTypes,
 	)
 )
 

@@ -16,7 +16,7 @@ func (s *Service) Why(ctx context.Context, id fsm.InstanceID) (out fsm.Fits, err
 		if !ok {
 			return fsm.RefuseID(fsm.ErrNotFound, id)
 		}
-		out = fsm.Fits{ID: i.ID, State: i.State, Node: i.Node, StaysDown: i.StaysDown, Absent: fsm.IsAbsent(v, i.Node), Nodes: s.fits(v, i)}
+		out = fsm.Fits{ID: i.ID, State: i.State, Node: i.Node, StaysDown: i.StaysDown, Absent: fsm.IsAbsent(v, i.Node), Nodes: s.fits(v, i), GPUs: i.Devices}
 		return nil
 	})
 	return out, err
@@ -52,7 +52,8 @@ func (s *Service) unfit(v *fsm.View, i fsm.Instance, m fsm.Member, n NodeInfo, o
 		used.Memory -= i.Memory
 	}
 	with := companyOf(v, i.PlacementGroup, i.Partition, i.ID)
-	apart, lacks := with.parts(m.ID), n.lacks(demandOf(i))
+	want := demandOf(v, i)
+	apart, lacks, gpus := with.parts(m.ID), n.lacks(want), want.gpus.left(n)
 	switch {
 	case !n.Alive || fsm.IsAbsent(v, m.ID):
 		return "does not answer"
@@ -72,6 +73,8 @@ func (s *Service) unfit(v *fsm.View, i fsm.Instance, m fsm.Member, n NodeInfo, o
 		return fmt.Sprintf("is in zone %s, and the instance belongs to %s (the setting instances.other-zones would permit it)", n.Zone, i.Zone)
 	case apart != "":
 		return apart
+	case gpus < i.GPUs && (i.Node != m.ID || !i.Runs()):
+		return fmt.Sprintf("has %d GPUs left, and %s needs %d", gpus, i.Type, i.GPUs)
 	case n.MemoryMiB-used.Memory < i.Memory:
 		return fmt.Sprintf("has %d MiB of memory left, and %s needs %d", max(n.MemoryMiB-used.Memory, 0), i.Type, i.Memory)
 	case n.VCPUs-used.VCPUs < i.VCPUs:

@@ -31,7 +31,8 @@ type Meta struct {
 	Archs []string `cbor:"16,keyasint,omitempty"`
 	TPM   bool     `cbor:"17,keyasint,omitempty"` // its guests can have one
 	// SecureBoot are the architectures for which it has firmware with Secure Boot.
-	SecureBoot []string `cbor:"18,keyasint,omitempty"`
+	SecureBoot []string       `cbor:"18,keyasint,omitempty"`
+	GPUs       map[string]int `cbor:"19,keyasint,omitempty"` // how many it has for each family of instance types
 }
 
 const metaVersion = 1

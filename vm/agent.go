@@ -88,8 +88,9 @@ type Config struct {
 	Volumes Volumes
 	Network Network
 	Sealer  Sealer
-	Peers   Peers    // nil: instances stay where they are
-	Wrap    []string // put before QEMU's command line; the wrapper must exec QEMU, not fork it
+	Peers   Peers               // nil: instances stay where they are
+	Wrap    []string            // put before QEMU's command line; the wrapper must exec QEMU, not fork it
+	GPUs    map[string][]string // PCI addresses of the devices for each family of instance types
 	Clock   func() time.Time
 	Log     *slog.Logger
 

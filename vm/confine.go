@@ -37,7 +37,7 @@ func (a *Agent) confinement(ctx context.Context, binary string, h *host) (why er
 			if len(a.cfg.Wrap) == 0 || os.Geteuid() != 0 {
 				continue // QEMU runs as the user of this process
 			}
-			words, err := a.jailed(firstUser, h.accel)
+			words, err := a.jailed(jail.Jail{User: firstUser}, h.accel)
 			if err != nil {
 				why = errors.Join(why, err)
 				continue
@@ -54,9 +54,9 @@ func (a *Agent) confinement(ctx context.Context, binary string, h *host) (why er
 	return why
 }
 
-// jailed returns the words before the command line of a guest that runs in a jail and sees these paths.
-func (a *Agent) jailed(user int, accel string, paths ...string) ([]string, error) {
-	j := jail.Jail{User: user, Paths: append(paths, a.cfg.RunDir)}
+// jailed returns the words before the command line of a guest that runs in this jail, to which it adds what every QEMU needs.
+func (a *Agent) jailed(j jail.Jail, accel string) ([]string, error) {
+	j.Paths = append(j.Paths, a.cfg.RunDir)
 	if accel == qemu.KVM {
 		info, err := os.Stat(kvmDevice)
 		if err != nil {
@@ -113,5 +113,6 @@ func (g *guest) confine(spec qemu.Spec) ([]string, error) {
 			return nil, err
 		}
 	}
-	return g.a.jailed(user, spec.Accel, append(paths, own...)...)
+	dirs, devices := spec.HostFiles()
+	return g.a.jailed(jail.Jail{User: user, Paths: slices.Concat(paths, own, dirs), Devices: devices, Locked: spec.Locked()}, spec.Accel)
 }

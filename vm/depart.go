@@ -63,6 +63,8 @@ func (g *guest) depart(ctx context.Context, to fsm.NodeCapacity, tell func(Movin
 		return out, fmt.Errorf("%s: %w", g.id, ErrNotHere)
 	case g.st == nil || g.proc == nil || g.proc.Gone() || r.State != fsm.InstanceRunning || r.Boot != g.st.Boot:
 		return out, fmt.Errorf("%s: %w", g.id, ErrNotRunning)
+	case r.GPUs > 0:
+		return out, immovable("it has a GPU of its host, whose state cannot be copied; it can be stopped, and started on another node")
 	}
 	g.set("is moving to " + string(to.Node))
 	if err := g.connect(ctx); err != nil {

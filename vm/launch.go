@@ -86,6 +86,9 @@ func givesUp(err error, r record, late bool) bool {
 // start opens the volumes, plugs the interfaces and starts QEMU.
 func (g *guest) start(ctx context.Context, r record) error {
 	spec, err := g.spec(r)
+	if err == nil {
+		spec.GPUs, err = g.claimGPUs(ctx, r)
+	}
 	if err != nil {
 		return err
 	}

@@ -130,7 +130,7 @@ func (w *world) launch(change func(*fsm.Instance)) {
 			Attachment: &fsm.Attachment{Instance: instance, Device: "/dev/sda1", State: fsm.Attaching, DeleteOnTermination: true}}},
 		Interfaces: []fsm.Interface{{ID: eni, Account: account, VPC: "vpc-1", Subnet: "subnet-1", Address: "172.31.0.10",
 			MAC: "02:00:00:00:00:01", Instance: instance}},
-		Capacity: []fsm.NodeCapacity{{Node: node, VCPUs: 8, Memory: 1 << 40}},
+		Capacity: []fsm.NodeCapacity{{Node: node, VCPUs: 8, Memory: 1 << 40, GPUs: i.GPUs}},
 	})
 }
 

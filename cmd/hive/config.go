@@ -50,6 +50,10 @@ func choices() []choice {
 			}
 			return nil
 		}},
+		{"gpus", func(c node.Config) string { return c.GPUs.String() }, func(c *node.Config, s string) (err error) {
+			c.GPUs, err = node.ParseGPUs(s)
+			return err
+		}},
 		{"vxlan-port", func(c node.Config) string { return shownNumber(int64(c.VXLANPort)) }, func(c *node.Config, s string) error { return number(&c.VXLANPort)(s) }},
 		{"log-level", func(c node.Config) string { return c.Log.Level }, func(c *node.Config, s string) error { c.Log.Level = s; return nil }},
 		{"log-format", func(c node.Config) string { return c.Log.Format }, func(c *node.Config, s string) error { c.Log.Format = s; return nil }},
@@ -80,7 +84,7 @@ func configCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
 		Name: "config", Category: categoryChange, Usage: "show the choices of this node, or change them", ArgsUsage: "[KEY=VALUE …]",
-		Description: `The keys are flags of ` + "`hive init`" + ` and mean the same. An empty value is the default again. A change is in force
+		Description: `The keys but gpus are flags of ` + "`hive init`" + ` and mean the same. An empty value is the default again. A change is in force
 when the daemon starts the next time. What would break the node is refused. Settings of the whole cluster
 are those of ` + "`hive cluster settings`" + `.
 
@@ -90,6 +94,7 @@ are those of ` + "`hive cluster settings`" + `.
   vcpus=32             virtual processors that instances here may be promised
   memory=65536         MiB of memory for them
   emulate=arm64        architecture that instances here may have besides the machine's own; they are slow
+  gpus=g4dn@ADDRESS    PCI devices for a family of instance types, such as g4dn@0000:3b:00.0,g4dn@0000:5e:00.0
   vxlan-port=4789      UDP port of the networks between nodes
   log-level=debug      least level that the daemon logs: debug, info, warn or error
   log-format=json      text or json

@@ -91,6 +91,7 @@ func runDoctor(c *cli.Context, dir, bind string) error {
 	bar := out.progress(0)
 	host := doctor.Host{
 		Dirs: p.disks(), Daemon: p.daemon, Guests: slices.Contains(p.cfg.Caps, cluster.CapEC2) && slices.Contains(p.cfg.Caps, cluster.CapVPC), Emulate: p.cfg.Emulate,
+		GPUs: p.cfg.GPUs.Addresses(),
 	}
 	found := doctor.Examine(c.Context, host, func(step string) { bar.show(0, "looking at %s", step) })
 	found = append(found, p.ports()...)

@@ -47,6 +47,9 @@ func printFits(w io.Writer, x fsm.Fits) {
 	case x.State == fsm.InstanceStopped:
 		line = fmt.Sprintf("%s is stopped. Its last node was %s.", x.ID, x.Node)
 	}
+	if len(x.GPUs) > 0 {
+		line += " Its GPUs there: " + strings.Join(x.GPUs, ", ") + "."
+	}
 	fmt.Fprintln(w, line)
 	row(w, "NODE", "COULD RUN IT")
 	for _, n := range x.Nodes {

@@ -11,6 +11,7 @@ import (
 	"hive/vm/cgroup"
 	"hive/vm/qemu"
 	"hive/vm/swtpm"
+	"hive/vm/vfio"
 )
 
 // Grade says how bad a finding is.
@@ -39,6 +40,7 @@ type Host struct {
 	Guests bool     // the node has, or is going to have, the capabilities for instances
 	// Emulate are the architectures that its instances can have besides the host's own.
 	Emulate []string
+	GPUs    []string // PCI addresses of the devices for instances
 }
 
 // Examine runs all checks. It takes some seconds, because a guest of a few bytes shows what KVM is worth.
@@ -59,6 +61,7 @@ func Examine(ctx context.Context, h Host, now func(step string)) (out []Finding)
 	add(emulation(ctx)...)
 	add(tpm(swtpm.Find()))
 	add(secureBoot(qemu.FindSecureFirmware(qemu.HostArch())))
+	add(gpus(h.GPUs, vfio.Host.Check(h.GPUs))...)
 	for _, arch := range h.Emulate {
 		add(otherArchitecture(arch, qemu.Emulates(ctx, arch)))
 	}

@@ -22,6 +22,7 @@ type Limits struct {
 	VXLANPort int   `json:"vxlan_port,omitempty"` // UDP port of the tunnels between nodes
 	// Emulate are architectures that guests can have besides the host's. Nil comes from earlier versions, which took all hosts for x86_64.
 	Emulate []string `json:"emulate,omitzero"`
+	GPUs    GPUs     `json:"gpus,omitempty"`
 }
 
 const (
@@ -93,7 +94,7 @@ func (l Limits) check() error {
 			return fmt.Errorf("%w: instances cannot have the architecture %q: give %s or %s", cluster.ErrBadInput, arch, qemu.X86, qemu.ARM)
 		}
 	}
-	return nil
+	return l.GPUs.check()
 }
 
 // hostMemory returns the host's memory in MiB (proc_meminfo(5)).

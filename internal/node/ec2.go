@@ -51,7 +51,7 @@ func (n *Node) hosts() []ec2.NodeInfo {
 		})
 		out = append(out, ec2.NodeInfo{
 			ID: m.Node, Zone: m.Meta.Zone, Caps: caps, Alive: n.alive(m.Node), VCPUs: m.Meta.VCPUs, MemoryMiB: m.Meta.Guests, Archs: m.Meta.Archs,
-			TPM: m.Meta.TPM, SecureBoot: m.Meta.SecureBoot,
+			TPM: m.Meta.TPM, SecureBoot: m.Meta.SecureBoot, GPUs: m.Meta.GPUs,
 		})
 	}
 	return out

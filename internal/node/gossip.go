@@ -34,7 +34,7 @@ func (n *Node) openGossip(ctx context.Context) error {
 		Meta: gossip.Meta{
 			Addr: net.JoinHostPort(n.cfg.Advertise, ClusterPort), Caps: n.cfg.Caps, Version: Version, Zone: n.cfg.Zone,
 			Kinds: fsm.Vocabulary(), Level: fsm.Level, Era: n.cfg.Era, CPUs: runtime.NumCPU(), VCPUs: limits.VCPUs, Guests: limits.MemoryMiB, VXLAN: limits.VXLANPort,
-			Holds: holds, Disk: holds, Archs: archs, TPM: noTPM == nil, SecureBoot: qemu.SecureArchs(),
+			Holds: holds, Disk: holds, Archs: archs, TPM: noTPM == nil, SecureBoot: qemu.SecureArchs(), GPUs: n.offerGPUs(),
 		},
 	})
 	return err

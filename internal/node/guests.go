@@ -36,6 +36,7 @@ type guests struct {
 	noNet    atomic.Pointer[error] // why this node cannot create networks
 	connects net.Listener          // connections from other nodes to instances' ports
 	logs     net.Listener          // connections from other nodes to replicas of volumes' logs
+	gpus     map[string][]string   // see offerGPUs; set before any service starts
 
 	volumeCalls, instanceCalls lateHandler
 }
@@ -138,7 +139,7 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 	}
 	agent, err := vm.New(vm.Config{
 		Node: n.cfg.Node, Dir: n.dir.path("vm"), RunDir: n.cfg.runDir(n.dir), Control: n.control,
-		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: agents{n}, Wrap: wrap, Clock: time.Now, Log: n.log,
+		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: agents{n}, Wrap: wrap, GPUs: n.guests.gpus, Clock: time.Now, Log: n.log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("instances: %w", err)

@@ -26,11 +26,12 @@ const (
 	TinyImage    = "tiny"
 	TinyARMImage = "arm64-tiny"
 	SignedImage  = "signed-tiny"
+	HostImage    = "host-tiny"
 	DebianImage  = "debian"
 )
 
 // ErrImage means that no image has the name.
-var ErrImage = errors.New("no such image: tiny, arm64-tiny, signed-tiny or debian")
+var ErrImage = errors.New("no such image: tiny, arm64-tiny, signed-tiny, host-tiny or debian")
 
 // recipe has all files from which an image is built. A change in them results in a new image.
 //
@@ -52,6 +53,8 @@ func images(name string) (image, error) {
 		return image{arm64(), tinyPackages, buildTiny}, nil
 	case SignedImage:
 		return image{signed(), tinyPackages, buildTiny}, nil
+	case HostImage:
+		return image{hosting(), tinyPackages, buildTiny}, nil
 	case DebianImage:
 		return image{amd64(), debianPackages, buildDebian}, nil
 	}
@@ -67,6 +70,9 @@ func TinyARM(t testing.TB) string { return file(t, TinyARMImage) }
 
 // Signed is Tiny with loaders that Secure Boot with Microsoft's keys accepts.
 func Signed(t testing.TB) string { return file(t, SignedImage) }
+
+// Host is Tiny with the drivers for taps and VFIO.
+func Host(t testing.TB) string { return file(t, HostImage) }
 
 // Debian returns the qcow2 file of the image with systemd and cloud-init. Its user is debian or ubuntu, as
 // cloud-init's default is.

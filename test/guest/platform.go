@@ -21,6 +21,7 @@ type platform struct {
 	root    string   // sgdisk's type of a root partition
 	bios    bool     // it has one
 	signed  bool     // it boots by shim and GRUB, not by systemd-boot
+	modules []string // that a tiny guest loads besides the usual ones
 	serial  string   // console
 	quirks  string   // further words for the kernel
 }
@@ -31,6 +32,13 @@ func amd64() platform {
 		loader: "/lib64/ld-linux-x86-64.so.2", uefi: "BOOTX64.EFI", boot: "systemd-bootx64.efi", root: "8304", bios: true,
 		serial: "ttyS0,115200", quirks: " tsc=reliable no_timer_check",
 	}
+}
+
+// hosting is amd64 for a guest that has guests, and gives them devices.
+func hosting() platform {
+	p := amd64()
+	p.modules = []string{"tun", "vfio_pci", "vfio_iommu_type1"}
+	return p
 }
 
 func arm64() platform {

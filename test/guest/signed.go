@@ -1,20 +1,10 @@
 package guest
 
-import "slices"
-
 // signed is amd64 with the loaders that the distribution has had signed for Secure Boot. Its kernels are signed anyway.
 func signed() platform {
 	p := amd64()
-	p.signed = true
+	p.signed, p.modules = true, []string{"efivarfs"} // by which a guest asks its firmware about Secure Boot
 	return p
-}
-
-// modules returns the modules that a tiny guest loads if the kernel has them. With efivarfs, it can ask its firmware about Secure Boot.
-func (p platform) modules() []string {
-	if p.signed {
-		return append(slices.Clone(tinyExtras), "efivarfs")
-	}
-	return tinyExtras
 }
 
 // signedLoaders replaces the loader among the files of an EFI system partition: the firmware starts shim, which Microsoft has signed, and that starts GRUB.

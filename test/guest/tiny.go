@@ -91,7 +91,7 @@ func tinyInitrd(ctx context.Context, w *workshop, busybox string) error {
 			return err
 		}
 	}
-	for _, name := range w.apt.modules() {
+	for _, name := range slices.Concat(tinyExtras, w.apt.modules) {
 		if _, ok := known.files[name]; !ok {
 			continue
 		}

@@ -47,7 +47,7 @@ check 'the web console' console/check.sh
 check 'go vet' go vet ./...
 check staticcheck go tool -modfile=.ci/tools.mod staticcheck ./...
 # The man pages' command and the nightly tests are built with tags.
-check 'go vet with tags' go vet -tags=manual,nightly ./cmd/hive ./test
+check 'go vet with tags' go vet -tags=manual,nightly,iommu ./cmd/hive ./test ./vm
 check 'staticcheck with tags' go tool -modfile=.ci/tools.mod staticcheck -tags=manual,nightly ./cmd/hive ./test
 check govulncheck vulnerabilities
 

@@ -21,6 +21,9 @@ type Jail struct {
 	Group int      `json:"group,omitempty"` // a further group; 0 for none
 	Root  string   `json:"root"`            // an empty directory, on which the program's view of the host is put together
 	Paths []string `json:"paths"`           // files and directories that it sees besides the host's programs
+	// Devices are character devices that it may open. It gets files of its own for them, so those of the host stay root's.
+	Devices []string `json:"devices,omitempty"`
+	Locked  uint64   `json:"locked,omitempty"` // bytes of memory that it may lock; 0: as many as its parent
 }
 
 // programs has the directories with the host's programs and their libraries, and the files by which they are found. Not every host has all.
@@ -86,7 +89,31 @@ func (j Jail) build() error {
 			return err
 		}
 	}
+	for _, path := range j.Devices {
+		if err := j.give(path); err != nil {
+			return fmt.Errorf("device %s: %w", path, err)
+		}
+	}
 	return nil
+}
+
+// give makes a file for a device of the host at the same place in the jail.
+func (j Jail) give(path string) error {
+	var info unix.Stat_t
+	if err := unix.Stat(path, &info); err != nil {
+		return err
+	}
+	if info.Mode&unix.S_IFMT != unix.S_IFCHR {
+		return errors.New("not a character device")
+	}
+	at := filepath.Join(j.Root, path)
+	if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil {
+		return err
+	}
+	if err := unix.Mknod(at, unix.S_IFCHR|0o600, int(info.Rdev)); err != nil {
+		return err
+	}
+	return os.Chown(at, j.User, j.User)
 }
 
 // show mounts a path of the host at the same place in the jail.
@@ -125,6 +152,11 @@ func (j Jail) show(path string) error {
 
 // become gives up root for good.
 func (j Jail) become() error {
+	if j.Locked != 0 {
+		if err := unix.Setrlimit(unix.RLIMIT_MEMLOCK, &unix.Rlimit{Cur: j.Locked, Max: j.Locked}); err != nil {
+			return fmt.Errorf("limit of locked memory: %w", err)
+		}
+	}
 	groups := []int{j.User}
 	if j.Group != 0 {
 		groups = append(groups, j.Group)

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"hive/vm/vfio"
 )
 
 const (
@@ -63,6 +65,7 @@ type Spec struct {
 	Disks    []Disk   // the guest boots from the first
 	NICs     []NIC    // at most MaxNICs, in the order of Command.Taps
 	TPM      bool     // a TPM 2.0, which Command.TPM leads to
+	GPUs     []vfio.Device
 	PIDFile  string
 	Sandbox  bool
 	Machine  string // QEMU's name of the machine type; empty: the newest
@@ -104,6 +107,7 @@ func (s Spec) Args() ([]string, error) {
 		a.add("-device", object(device))
 	}
 	s.addNICs(&a)
+	s.addGPUs(&a)
 	if s.TPM {
 		s.tpm(&a)
 	}
@@ -154,6 +158,8 @@ func (s Spec) check() error {
 		return fmt.Errorf("%w: %d vCPUs, %d MiB", ErrSpec, s.VCPUs, s.Memory)
 	case len(s.Disks) > MaxDisks:
 		return fmt.Errorf("%w: %d volumes, at most %d can be attached", ErrSpec, len(s.Disks), MaxDisks)
+	case len(s.GPUs) > maxGPUs:
+		return fmt.Errorf("%w: %d GPUs, at most %d fit", ErrSpec, len(s.GPUs), maxGPUs)
 	case len(s.NICs) > MaxNICs:
 		return fmt.Errorf("%w: %d network interfaces, at most %d can be attached", ErrSpec, len(s.NICs), MaxNICs)
 	}

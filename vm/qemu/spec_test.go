@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hive/vm/vfio"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -32,7 +34,10 @@ func specs() map[string]Spec {
 	arm := uefi
 	arm.Arch, arm.Accel, arm.Product = ARM, TCG, "t4g.micro"
 	arm.Firmware = Firmware{Code: "/usr/share/AAVMF/AAVMF_CODE.fd", Vars: "/v.fd"}
-	return map[string]Spec{"bios-tcg": bios, "uefi-kvm": uefi, "bare": bare, "arm64-tcg": arm}
+	trusted := uefi
+	trusted.TPM, trusted.Firmware.Secure = true, true
+	trusted.GPUs = []vfio.Device{{Functions: []string{"/sys/devices/0000:01:00.0", "/sys/devices/0000:01:00.1"}, Group: "/dev/vfio/1", Memory: 32<<30 + 48<<20}}
+	return map[string]Spec{"tpm-secure-gpu": trusted, "bios-tcg": bios, "uefi-kvm": uefi, "bare": bare, "arm64-tcg": arm}
 }
 
 func TestCommandLinesAreAsAgreed(t *testing.T) {

@@ -1,0 +1,107 @@
+package ec2
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"hive/fsm"
+)
+
+// gpuModel is the GPU that a family of types has in AWS. Here it has the devices that operators have named for it.
+type gpuModel struct {
+	maker, name string
+	memory      int32                 // MiB
+	asked       types.AcceleratorName // its name in requirements
+}
+
+// Families with GPUs. Source: "Specifications for Amazon EC2 accelerated computing instances".
+var (
+	gpuModels = map[string]gpuModel{
+		"g4ad": {"AMD", "Radeon Pro V520", 8192, types.AcceleratorNameRadeonProV520},
+		"g4dn": {"NVIDIA", "T4", 16384, types.AcceleratorNameT4},
+		"g5":   {"NVIDIA", "A10G", 22888, types.AcceleratorNameA10g},
+		"g6":   {"NVIDIA", "L4", 22888, types.AcceleratorNameL4},
+	}
+	gpuTypes = slices.Concat(
+		gpuFamily("g4ad", map[int]int{1: 1, 2: 1, 4: 1, 8: 2, 16: 4}),
+		gpuFamily("g4dn", nvidiaSizes), gpuFamily("g5", nvidiaSizes), gpuFamily("g6", nvidiaSizes),
+	)
+	nvidiaSizes = map[int]int{1: 1, 2: 1, 4: 1, 8: 1, 12: 4, 16: 1}
+)
+
+// gpuFamily returns the types of a family. gpus has their number for each multiple of the size xlarge.
+func gpuFamily(name string, gpus map[int]int) (out []instanceType) {
+	for _, times := range slices.Sorted(maps.Keys(gpus)) {
+		size := "xlarge"
+		if times > 1 {
+			size = strconv.Itoa(times) + size
+		}
+		out = append(out, instanceType{Name: name + "." + size, VCPUs: 4 * times, Memory: int64(times) << 14, Arch: archX86, Threads: 2, Current: true, GPUs: gpus[times]})
+	}
+	return out
+}
+
+// GPUFamilies returns the families of instance types that have GPUs, in order.
+func GPUFamilies() []string { return slices.Sorted(maps.Keys(gpuModels)) }
+
+func (t instanceType) gpuInfo() *types.GpuInfo {
+	m, ok := gpuModels[fsm.Family(t.Name)]
+	if !ok {
+		return nil
+	}
+	return &types.GpuInfo{
+		Gpus: []types.GpuDeviceInfo{{
+			Count: aws.Int32(int32(t.GPUs)), Manufacturer: &m.maker, Name: &m.name, MemoryInfo: &types.GpuDeviceMemoryInfo{SizeInMiB: &m.memory},
+		}},
+		TotalGpuMemoryInMiB: aws.Int32(int32(t.GPUs) * m.memory),
+	}
+}
+
+// meetsAccelerators tells whether a type has the accelerators that requirements ask for.
+func (t instanceType) meetsAccelerators(want *types.InstanceRequirementsRequest) bool {
+	m := gpuModels[fsm.Family(t.Name)]
+	count, memory := valueOf(want.AcceleratorCount), valueOf(want.AcceleratorTotalMemoryMiB)
+	return between(int32(t.GPUs), count.Min, count.Max) && between(int32(t.GPUs)*m.memory, memory.Min, memory.Max) &&
+		(len(want.AcceleratorTypes) == 0 || t.GPUs > 0 && slices.Contains(want.AcceleratorTypes, types.AcceleratorTypeGpu)) &&
+		(len(want.AcceleratorNames) == 0 || t.GPUs > 0 && slices.Contains(want.AcceleratorNames, m.asked)) &&
+		(len(want.AcceleratorManufacturers) == 0 || t.GPUs > 0 && slices.Contains(want.AcceleratorManufacturers, types.AcceleratorManufacturer(strings.ToLower(m.maker))))
+}
+
+// gpuDemand is the GPUs that an instance needs.
+type gpuDemand struct {
+	count  int
+	family string
+	inUse  func(fsm.NodeID) int // of that family
+}
+
+func gpusFor(v *fsm.View, i fsm.Instance) gpuDemand {
+	family := fsm.Family(i.Type)
+	return gpuDemand{i.GPUs, family, func(node fsm.NodeID) int { return fsm.GPUsInUse(v, node, family) }}
+}
+
+// of returns how many GPUs a node has for the instance's type.
+func (d gpuDemand) of(n NodeInfo) int {
+	if d.count == 0 {
+		return 0
+	}
+	return n.GPUs[d.family]
+}
+
+// left returns how many of them are not promised.
+func (d gpuDemand) left(n NodeInfo) int {
+	if d.count == 0 {
+		return 0
+	}
+	return max(d.of(n)-d.inUse(n.ID), 0)
+}
+
+// missing says that a node has too few GPUs, however empty it is.
+func (d gpuDemand) missing(n NodeInfo) string {
+	return fmt.Sprintf("has %d GPUs for %s types, and the instance needs %d (hive config gpus=… names them, and hive doctor checks them)", d.of(n), d.family, d.count)
+}
