@@ -244,8 +244,14 @@ func (r *reader) watched() {
 	must(r.t, err)
 	r.run("hive image import --arch arm64", "import", "import disk.raw --name other --boot-mode uefi")
 	r.run("hive config emulate=arm64")
-	if found, _ := r.try("hive doctor"); !strings.Contains(found, "limits") { // it has an exit code of its own when something is missing
-		r.t.Errorf("the doctor does not look at the limits of instances:\n%s", found)
+	r.run("hive config gpus=g4dn@0000:3b:00.0,g4dn@0000:5e:00.0", "0000:", "ffff:") // which no host has
+	// The doctor has an exit code of its own when something is missing.
+	if found, _ := r.try("hive doctor"); !strings.Contains(found, "limits") || !strings.Contains(found, "ffff:5e:00.0") {
+		r.t.Errorf("the doctor does not look at the limits of instances, or at the GPUs:\n%s", found)
+	}
+	refusal, err := r.try("aws ec2 run-instances --instance-type g4dn.xlarge --image-id ami-…", "aws ec2", "hive aws ec2", "ami-…", amiID.FindString(out))
+	if err == nil || !strings.Contains(refusal+err.Error(), "0 GPUs for g4dn") {
+		r.t.Errorf("a launch without GPUs: %s, %v", refusal, err)
 	}
 	id, err := r.sh("hive aws ec2 run-instances --instance-type t2.nano --query 'Instances[0].InstanceId' --output text --image-id " + amiID.FindString(out))
 	must(r.t, err)

@@ -6,9 +6,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
+
+	"hive/fsm"
+	"hive/internal/uefivars"
+	"hive/vm/qemu"
 )
 
 // flash writes a file of variables with zeros at its end, as large as arm64's flash memory.
@@ -68,5 +73,30 @@ func TestVariablesOfAnotherFirmwareAreRefused(t *testing.T) {
 	}
 	if err := g.writeVariables(packed(t, []byte("five")), template); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAGuestWithSecureBootHasItsImagesVariablesOrDoesNotStart(t *testing.T) {
+	want := []uefivars.Variable{{Name: "Mark", Attributes: 7, Data: []byte("x")}}
+	first, err := uefivars.Encode(want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, arch := range []string{qemu.X86, qemu.ARM} {
+		g := &guest{a: &Agent{}, dir: t.TempDir()}
+		r := record{Instance: fsm.Instance{Arch: arch, SecureBoot: true}, variables: fsm.UEFIVariables{First: first}}
+		f, err := g.firmware(r)
+		if err != nil || !f.Secure {
+			t.Fatalf("%+v, %v", f, err)
+		}
+		stored, _, err := readVariables(f.Vars)
+		got, err2 := uefivars.FromFlash(stored)
+		if err != nil || err2 != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %+v, %v, %v", arch, got, err, err2)
+		}
+		r.variables = fsm.UEFIVariables{Node: other, Vars: []byte("damaged")}
+		if _, err := g.firmware(r); err == nil {
+			t.Errorf("%s: it starts without its variables", arch)
+		}
 	}
 }

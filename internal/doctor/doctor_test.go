@@ -3,6 +3,7 @@ package doctor
 import (
 	"errors"
 	"hive/vm/qemu"
+	"hive/vm/vfio"
 	"os"
 	"path/filepath"
 	"strings"
@@ -104,5 +105,15 @@ func TestAMissingEmulatorIsAWarning(t *testing.T) {
 	}
 	if f := otherArchitecture("arm64", nil); f.Grade != OK {
 		t.Errorf("%+v", f)
+	}
+}
+
+func TestWhatAHostLacksForTPMsAndGPUsHasARemedy(t *testing.T) {
+	found := gpus([]string{"a", "b", "c", "d", "e"}, []error{nil, vfio.ErrNoIOMMU, vfio.ErrNotBound, vfio.ErrShared, vfio.ErrNoDevice})
+	found = append(found, tpm("", errors.New("missing")))
+	for i, say := range []string{"", "intel_iommu=on", "vfio-pci", "ACS", "lspci", "swtpm"} {
+		if f := found[i]; (f.Grade == OK) != (say == "") || !strings.Contains(f.Do, say) {
+			t.Errorf("%+v, want a remedy with %q", f, say)
+		}
 	}
 }
