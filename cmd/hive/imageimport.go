@@ -88,6 +88,8 @@ func runImageImport(c *cli.Context, o importOptions) error {
 		return usagef("--boot-mode %q: give %s or %s", o.boot, bootUEFI, bootBIOS)
 	case o.boot == bootBIOS && o.arch == "arm64":
 		return usagef("--boot-mode %s: machines of arm64 boot by %s", bootBIOS, bootUEFI)
+	case o.boot == bootBIOS && (o.tpm || o.secure):
+		return usagef("--tpm and --secure-boot need the boot mode %s", bootUEFI)
 	}
 	if o.secure {
 		var err error
