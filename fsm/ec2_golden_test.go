@@ -46,7 +46,11 @@ var added = map[string][]string{
 	"LaunchInstances": {"Existing", "Lent"},
 	"StartInstance":   {"Lent", "CapacityReservation"},
 
-	"Volume":         {"Modification", "AutoEnableIO", "Key", "Move", "Moves", "Fast"},
+	"Attachment":   {"Generation", "Grows"},
+	"DetachVolume": {"Instance"},
+	"ModifyVolume": {"Multi"},
+
+	"Volume":         {"Modification", "AutoEnableIO", "Key", "Move", "Moves", "Fast", "Multi", "Others", "Shares"},
 	"Snapshot":       {"Key", "Public", "Users", "Lock", "Recoded", "Set", "Fast"},
 	"DeleteSnapshot": {"Now"},
 	"Cluster":        {"Level", "Era"},

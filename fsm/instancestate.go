@@ -91,10 +91,7 @@ func startAgain(w *Writer, i Instance, now int64) {
 	i.enter(InstancePending, Reason{}, "", now)
 	Instances.Put(w, i.ID, i)
 	for _, x := range VolumesOf(&w.View, i.ID) {
-		a := *x.Attachment
-		a.State = Attaching
-		x.Attachment = &a
-		x.own(i.Node)
+		x.begin(&w.View, i.Node)
 		Volumes.Put(w, x.ID, x)
 	}
 }
@@ -160,7 +157,7 @@ func (c *TerminateInstance) Record(w *Writer) {
 // end releases everything that a terminated instance had.
 func end(w *Writer, i Instance) {
 	for _, x := range VolumesOf(&w.View, i.ID) {
-		if x.Attachment.DeleteOnTermination {
+		if x.Attachment.DeleteOnTermination && len(x.Others) == 0 { // of several instances, the last one decides
 			dropVolume(w, x)
 		} else {
 			unattach(w, x)

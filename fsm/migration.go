@@ -3,7 +3,8 @@ package fsm
 import "slices"
 
 // The volumes of a running instance are given to another node first. If that node cannot open them, they come back, and the guest goes on where
-// it was. Only then the instance itself moves, and with it the way of its packets.
+// it was. Only then the instance itself moves, and with it the way of its packets. Multi-attach volumes keep their owner: the
+// guest reaches them from any node.
 
 // GiveVolumes returns the decision that makes a node the owner of all volumes of a running instance. It refuses an instance that was started or
 // moved meanwhile (ErrConflict), that does not run (ErrInvalid with its state), or whose volumes are just being attached or detached (ErrConflict
@@ -21,8 +22,10 @@ func GiveVolumes(v *View, id InstanceID, boot uint64, to NodeID) (Command, error
 		if x.Attachment.State != Attached {
 			return nil, RefuseID(ErrConflict, x.ID)
 		}
-		x.own(to)
-		Volumes.Save(d, x.ID, x)
+		if !x.Multi {
+			x.own(to)
+			Volumes.Save(d, x.ID, x)
+		}
 	}
 	return d.Command(), nil
 }
@@ -50,7 +53,7 @@ func (c *MoveInstance) Check(v *View) error {
 		return RefuseID(ErrConflict, c.Node)
 	}
 	for _, x := range VolumesOf(v, c.ID) {
-		if c.Restart == 0 && (x.Owner != c.Node || x.Attachment.State != Attached) {
+		if c.Restart == 0 && (x.Owner != c.Node && !x.Multi || x.Attachment.State != Attached) {
 			return RefuseID(ErrConflict, x.ID)
 		}
 	}

@@ -31,6 +31,10 @@ type Attachment struct {
 	Time                int64      `cbor:"4,keyasint"` // Unix ms
 	DeleteOnTermination bool       `cbor:"5,keyasint,omitempty"`
 	Force               bool       `cbor:"6,keyasint,omitempty"` // detach without waiting for the guest
+
+	// These are for multi-attach volumes.
+	Generation uint64 `cbor:"7,keyasint,omitempty"` // new with each start of the instance; the volume's owner fences earlier ones
+	Grows      bool   `cbor:"8,keyasint,omitempty"` // the guest does not see the volume's new size yet
 }
 
 // Volume is a block device. Its content is Map. While Dirty is set, records after Map.Seq in the logs on Replicas come
@@ -61,6 +65,10 @@ type Volume struct {
 	Move         *LogMove            `cbor:"21,keyasint,omitempty"` // a planned change of Replicas
 	Moves        uint64              `cbor:"22,keyasint,omitempty"` // grows with each plan and each change, so that late commands are refused
 	Fast         bool                `cbor:"23,keyasint,omitempty"` // its snapshot had fast restores in its zone
+
+	Multi  bool         `cbor:"40,keyasint,omitempty"` // several instances may have it; see multiattach.go
+	Others []Attachment `cbor:"41,keyasint,omitempty"` // the attachments besides Attachment, in no order
+	Shares uint64       `cbor:"42,keyasint,omitempty"` // counts the generations of its attachments
 }
 
 // From makes a new volume one of a snapshot.
@@ -110,11 +118,12 @@ var (
 	devices = Table[string, VolumeID]{Name: "device"}
 )
 
-// VolumesOf returns the volumes attached to an instance, in order of device.
+// VolumesOf returns the volumes attached to an instance, in order of device. Attachment is the instance's own.
 func VolumesOf(v *View, instance InstanceID) []Volume {
 	var out []Volume
 	for _, id := range devices.Scan(v, Key(string(instance), "")) {
 		if x, ok := Volumes.Get(v, id); ok {
+			x, _ = x.For(instance)
 			out = append(out, x)
 		}
 	}
@@ -124,14 +133,7 @@ func VolumesOf(v *View, instance InstanceID) []Volume {
 // VolumeInService reports whether a volume must be open: because it is attached to a running instance, or because a
 // snapshot is being written through it.
 func VolumeInService(v *View, x Volume) bool {
-	if x.Builder != "" {
-		return true
-	}
-	if x.Attachment == nil {
-		return false
-	}
-	i, ok := Instances.Get(v, x.Attachment.Instance)
-	return ok && i.Runs()
+	return x.Builder != "" || slices.ContainsFunc(x.Attachments(), func(a Attachment) bool { return a.runs(v) })
 }
 
 var volumeKinds = []KindEntry{

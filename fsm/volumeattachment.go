@@ -2,7 +2,7 @@ package fsm
 
 // AttachVolume attaches a volume to an instance. If the instance runs, its node becomes the owner under a new
 // generation, and the attachment is in state attaching until the guest has the device. A stopped instance has the
-// volume at once.
+// volume at once. A multi-attach volume that other guests use keeps its owner.
 type AttachVolume struct {
 	ID                  VolumeID   `cbor:"1,keyasint"`
 	Account             AccountID  `cbor:"2,keyasint"`
@@ -14,20 +14,22 @@ type AttachVolume struct {
 
 // Check refuses a volume or instance that the account does not have (ErrNotFound), a volume that is attached (ErrInUse
 // with its id), a device in use (ErrExists with its name), an instance in another zone (ErrInvalid), and one that is
-// neither running nor stopped (ErrConflict).
+// neither running nor stopped (ErrConflict). A multi-attach volume counts as attached if this instance has it, or as many
+// as possible. It cannot be a root device (ErrInvalid).
 func (c *AttachVolume) Check(v *View) error {
 	x, ok := Volumes.Get(v, c.ID)
 	i, there := Instances.Get(v, c.Instance)
+	_, has := x.For(c.Instance)
 	switch {
 	case !ok || x.Account != c.Account || x.Builder != "":
 		return RefuseID(ErrNotFound, c.ID)
 	case !there || i.Account != c.Account:
 		return RefuseID(ErrNotFound, c.Instance)
-	case x.Attachment != nil:
+	case x.Attachment != nil && (!x.Multi || has || len(x.Others)+1 >= MaxAttachments):
 		return RefuseID(ErrInUse, c.ID)
 	case devices.Has(v, Key(string(c.Instance), c.Device)):
 		return Refuse(ErrExists, "device", c.Device)
-	case x.Zone != i.Zone:
+	case x.Zone != i.Zone, x.Multi && c.Device == i.RootDevice:
 		return RefuseID(ErrInvalid, c.ID)
 	case i.State != InstanceRunning && i.State != InstanceStopped:
 		return RefuseID(ErrConflict, c.Instance)
@@ -38,12 +40,14 @@ func (c *AttachVolume) Check(v *View) error {
 func (c *AttachVolume) Record(w *Writer) {
 	x, _ := Volumes.Get(&w.View, c.ID)
 	i, _ := Instances.Get(&w.View, c.Instance)
+	if x.Attachment != nil {
+		x.Others = append(x.Others, *x.Attachment)
+	}
 	x.Attachment = &Attachment{
 		Instance: c.Instance, Device: c.Device, State: Attached, Time: c.Now, DeleteOnTermination: c.DeleteOnTermination,
 	}
 	if i.Runs() {
-		x.Attachment.State = Attaching
-		x.own(i.Node)
+		x.begin(&w.View, i.Node)
 	}
 	Volumes.Put(w, c.ID, x)
 	devices.Put(w, Key(string(c.Instance), c.Device), c.ID)
@@ -62,16 +66,19 @@ type DetachVolume struct {
 	Account AccountID `cbor:"2,keyasint"`
 	Force   bool      `cbor:"3,keyasint,omitempty"`
 	Rev     uint64    `cbor:"4,keyasint"` // the revision that the decision was based on
+	// Instance chooses among the attachments of a multi-attach volume. It is empty for other volumes.
+	Instance InstanceID `cbor:"5,keyasint,omitempty"`
 }
 
 // Check refuses a volume that the account does not have (ErrNotFound), that is not attached (ErrInvalid), or that was
 // changed since (ErrConflict).
 func (c *DetachVolume) Check(v *View) error {
 	x, ok := Volumes.Get(v, c.ID)
+	_, has := x.For(c.Instance)
 	switch {
 	case !ok || x.Account != c.Account:
 		return RefuseID(ErrNotFound, c.ID)
-	case x.Attachment == nil:
+	case x.Attachment == nil, x.Multi && !has:
 		return RefuseID(ErrInvalid, c.ID)
 	case x.Rev != c.Rev:
 		return RefuseID(ErrConflict, c.ID)
@@ -81,7 +88,8 @@ func (c *DetachVolume) Check(v *View) error {
 
 func (c *DetachVolume) Record(w *Writer) {
 	x, _ := Volumes.Get(&w.View, c.ID)
-	if i, ok := Instances.Get(&w.View, x.Attachment.Instance); !ok || !i.Runs() {
+	x, _ = x.For(c.Instance)
+	if !x.Attachment.runs(&w.View) {
 		unattach(w, x)
 		return
 	}
@@ -94,26 +102,34 @@ func (c *DetachVolume) Record(w *Writer) {
 func unattach(w *Writer, x Volume) {
 	devices.Delete(w, Key(string(x.Attachment.Instance), x.Attachment.Device))
 	x.Attachment = nil
+	if len(x.Others) > 0 {
+		x.Attachment, x.Others = &x.Others[0], x.Others[1:]
+	}
 	Volumes.Put(w, x.ID, x)
+}
+
+// AttachedUnder returns a volume as the guest sees it that has it under a generation, and whether one does.
+func AttachedUnder(v *View, id VolumeID, generation uint64) (Volume, bool) {
+	x, _ := Volumes.Get(v, id)
+	return x.Under(generation)
 }
 
 // SetVolumeAttached records that the guest has the volume's device.
 type SetVolumeAttached struct {
 	ID         VolumeID `cbor:"1,keyasint"`
-	Generation uint64   `cbor:"2,keyasint"`
+	Generation uint64   `cbor:"2,keyasint"` // see Volume.GuestGeneration
 }
 
 // Check refuses a generation or state of the attachment that is no longer the present one (ErrConflict).
 func (c *SetVolumeAttached) Check(v *View) error {
-	x, ok := Volumes.Get(v, c.ID)
-	if !ok || x.Generation != c.Generation || x.Attachment == nil || x.Attachment.State != Attaching {
+	if x, ok := AttachedUnder(v, c.ID, c.Generation); !ok || x.Attachment.State != Attaching {
 		return RefuseID(ErrConflict, c.ID)
 	}
 	return nil
 }
 
 func (c *SetVolumeAttached) Record(w *Writer) {
-	x, _ := Volumes.Get(&w.View, c.ID)
+	x, _ := AttachedUnder(&w.View, c.ID, c.Generation)
 	a := *x.Attachment
 	a.State = Attached
 	x.Attachment = &a
@@ -124,20 +140,19 @@ func (c *SetVolumeAttached) Record(w *Writer) {
 // The volume stays Dirty until its owner or another node has checkpointed it.
 type SetVolumeDetached struct {
 	ID         VolumeID `cbor:"1,keyasint"`
-	Generation uint64   `cbor:"2,keyasint"`
+	Generation uint64   `cbor:"2,keyasint"` // see Volume.GuestGeneration
 }
 
 // Check refuses a generation or state of the attachment that is no longer the present one (ErrConflict).
 func (c *SetVolumeDetached) Check(v *View) error {
-	x, ok := Volumes.Get(v, c.ID)
-	if !ok || x.Generation != c.Generation || x.Attachment == nil || x.Attachment.State == Attached {
+	if x, ok := AttachedUnder(v, c.ID, c.Generation); !ok || x.Attachment.State == Attached {
 		return RefuseID(ErrConflict, c.ID)
 	}
 	return nil
 }
 
 func (c *SetVolumeDetached) Record(w *Writer) {
-	x, _ := Volumes.Get(&w.View, c.ID)
+	x, _ := AttachedUnder(&w.View, c.ID, c.Generation)
 	unattach(w, x)
 }
 

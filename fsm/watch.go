@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 )
 
@@ -112,20 +113,18 @@ func modified(x *Volume) int64 {
 
 // volumeEvent returns EC2's event for a change of a volume's record, or "" when there is none.
 func volumeEvent(old, now *Volume) string {
-	state := func(x *Volume) string {
-		if x == nil || x.Attachment == nil {
-			return ""
-		}
-		return x.Attachment.State
+	attached := func(a Attachment) bool {
+		before, had := old.For(a.Instance)
+		return a.State == Attached && (!had || before.Attachment.State != Attached)
 	}
 	switch {
 	case old == nil:
 		return "createVolume"
 	case now == nil:
 		return "deleteVolume"
-	case state(now) == Attached && state(old) != Attached:
+	case slices.ContainsFunc(now.Attachments(), attached):
 		return "attachVolume"
-	case state(now) == "" && state(old) != "":
+	case len(now.Attachments()) < len(old.Attachments()):
 		return "detachVolume"
 	case modified(now) != 0 && modified(now) != modified(old):
 		return "modifyVolume"
