@@ -24,6 +24,9 @@ import (
 // Proto is the ALPN protocol under which nodes reach each other's copies of the logs.
 const Proto = "hive-volume"
 
+// HubProto is the ALPN protocol under which nodes reach the owner of a multi-attach volume.
+const HubProto = "hive-volume-hub"
+
 // These are the causes of errors that a caller can act on.
 var (
 	// ErrNotOwner means that this node may not open the volume under that generation, or that a newer owner has taken

@@ -67,8 +67,11 @@ func (m *Manager) newExport(v *volume) (*export, error) {
 // idle waits until no client is connected.
 func (e *export) idle(ctx context.Context) error { return e.server.Idle(ctx) }
 
-// unexport ends the export, if there is one.
+// unexport ends the export or the hub, if there is one.
 func (o *opened) unexport() {
+	if h := o.hub.Swap(nil); h != nil {
+		h.close()
+	}
 	if o.export != nil {
 		o.export.stop()
 		<-o.export.done

@@ -61,20 +61,20 @@ func (m *Manager) Forward(ctx context.Context, id fsm.VolumeID, dial func(contex
 // listen makes a volume's socket. Only root can open it, and the user of the instance that has the volume. The path stays when the listener is
 // closed, because it may be another's by then.
 func (m *Manager) listen(id fsm.VolumeID) (*net.UnixListener, error) {
-	l, err := m.listenAt(m.socketOf(id), id)
+	user, err := m.userOf(id)
+	if err != nil {
+		return nil, fmt.Errorf("export of %s: %w", id, err)
+	}
+	l, err := listenAt(m.socketOf(id), user)
 	if err != nil {
 		return nil, fmt.Errorf("export of %s: %w", id, err)
 	}
 	return l, nil
 }
 
-func (m *Manager) listenAt(path string, id fsm.VolumeID) (*net.UnixListener, error) {
+func listenAt(path string, user int) (*net.UnixListener, error) {
 	fresh := path + "~" // it gets its place when its owner is set, so no client is turned away
 	if err := os.Remove(fresh); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, err
-	}
-	user, err := m.userOf(id)
-	if err != nil {
 		return nil, err
 	}
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: fresh, Net: "unix"})

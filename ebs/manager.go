@@ -21,6 +21,7 @@ type Manager struct {
 	shared  *shared
 	logs    *qlog.Store
 	journal openJournal
+	relays  relays
 
 	started chan struct{} // closed once Run has set life
 	life    context.Context
@@ -30,6 +31,7 @@ type Manager struct {
 	open     map[fsm.VolumeID]*opened
 	forwards map[fsm.VolumeID]*forward      // volumes of other nodes that are served here already
 	locks    map[fsm.VolumeID]chan struct{} // one per volume, to open or close it
+	claims   map[fsm.VolumeID]uint64        // the generations that this process has taken of multi-attach volumes
 	busy     map[string]bool                // running background work, by name
 	number   uint32                         // number of the last volume that was opened
 	swept    map[string][sha256.Size]byte   // lineages in which a sweep found nothing, with a digest of their state at that time
@@ -39,11 +41,12 @@ type Manager struct {
 // opened is a volume that this node has open.
 type opened struct {
 	v       *volume
-	export  *export            // nil: not served; guarded by the volume's lock
-	leaving bool               // it is released once its map contains everything; guarded by the volume's lock
-	served  atomic.Bool        // reports that export is set
-	stop    context.CancelFunc // stops its checkpointer
-	done    chan struct{}      // closed when the checkpointer has ended
+	export  *export             // nil: not served; guarded by the volume's lock
+	leaving bool                // it is released once its map contains everything; guarded by the volume's lock
+	hub     atomic.Pointer[hub] // serves a multi-attach volume instead of an export; changed under the volume's lock
+	served  atomic.Bool         // reports that export or hub is set
+	stop    context.CancelFunc  // stops its checkpointer
+	done    chan struct{}       // closed when the checkpointer has ended
 }
 
 // New opens the node's log copies. Run does everything else.
@@ -58,6 +61,7 @@ func New(cfg Config) (*Manager, error) {
 	m := &Manager{
 		cfg: cfg, logs: logs, started: make(chan struct{}),
 		open: map[fsm.VolumeID]*opened{}, forwards: map[fsm.VolumeID]*forward{}, locks: map[fsm.VolumeID]chan struct{}{}, busy: map[string]bool{},
+		claims: map[fsm.VolumeID]uint64{}, relays: relays{all: map[attachment]*relay{}},
 	}
 	m.shared = newShared(&m.cfg)
 	m.journal = m.openLog
@@ -113,6 +117,7 @@ func (m *Manager) closeAll(ctx context.Context) error {
 	for _, f := range forwards {
 		f.end()
 	}
+	m.relays.close()
 	var all sync.WaitGroup
 	for _, o := range m.opened() {
 		all.Go(func() {
@@ -122,6 +127,11 @@ func (m *Manager) closeAll(ctx context.Context) error {
 			}
 			defer unlock()
 			if m.find(o.v.id) != o {
+				return
+			}
+			if o.hub.Load() != nil { // every answered write is synced
+				m.shut(o)
+				m.handOverAtEnd(ctx, o.v.id)
 				return
 			}
 			o.unexport()
@@ -179,6 +189,7 @@ func (m *Manager) forgetLocks(gone func(fsm.VolumeID) bool) {
 			select {
 			case l <- struct{}{}: // a caller that waits for it still gets it, because it is released again
 				delete(m.locks, id)
+				delete(m.claims, id)
 				<-l
 			default:
 			}
@@ -340,12 +351,17 @@ func (m *Manager) sizeCache() {
 // Attach opens a volume that this node owns under generation, and serves it in the size of its record. It can be called
 // again, also after a restart of the daemon: the socket stays the same. If the volume has grown, clients are
 // disconnected, because only a new connection tells them the new size.
+//
+// The generation of an attachment of a multi-attach volume gets a socket of its own, whichever node owns the volume.
 func (m *Manager) Attach(ctx context.Context, id fsm.VolumeID, generation uint64) (Export, error) {
 	if err := m.wait(ctx); err != nil {
 		return Export{}, err
 	}
 	if !validID(string(id), "vol-") {
 		return Export{}, fmt.Errorf("volume %q: %w", id, ErrInvalid)
+	}
+	if fsm.IsShared(generation) {
+		return m.attachShared(ctx, attachment{id, generation})
 	}
 	unlock, err := m.lock(ctx, id)
 	if err != nil {
@@ -374,6 +390,9 @@ func (m *Manager) Attach(ctx context.Context, id fsm.VolumeID, generation uint64
 func (m *Manager) Detach(ctx context.Context, id fsm.VolumeID, generation uint64) error {
 	if err := m.wait(ctx); err != nil {
 		return err
+	}
+	if fsm.IsShared(generation) {
+		return m.detachShared(ctx, attachment{id, generation})
 	}
 	unlock, err := m.lock(ctx, id)
 	if err != nil {

@@ -47,6 +47,7 @@ type rigNode struct {
 	run      string
 	store    *shard.Store
 	listener net.Listener
+	hubs     net.Listener
 	server   *httptest.Server
 	faults   faults
 	stop     context.CancelFunc
@@ -202,12 +203,15 @@ func (r *rig) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 func (r *rig) dial(ctx context.Context, node fsm.NodeID, proto string) (net.Conn, error) {
-	if proto != Proto {
+	if proto != Proto && proto != HubProto {
 		return nil, fmt.Errorf("protocol %q", proto)
 	}
 	n := r.node(node)
 	r.mu.Lock()
 	l := n.listener
+	if l != nil && proto == HubProto {
+		l = n.hubs
+	}
 	r.mu.Unlock()
 	if l == nil {
 		return nil, errors.New("connection refused")
@@ -249,10 +253,19 @@ func (r *rig) start(id fsm.NodeID) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	hubs, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		r.t.Fatal(err)
+	}
 	server := httptest.NewServer(n.Handler())
 	r.mu.Lock()
-	n.listener, n.server = logs, server
+	n.listener, n.hubs, n.server = logs, hubs, server
 	r.mu.Unlock()
+	n.running.Go(func() {
+		if err := n.ServeHubs(ctx, hubs); err != nil {
+			r.t.Errorf("serve hubs of %s: %v", id, err)
+		}
+	})
 	n.running.Go(func() {
 		if err := n.Serve(ctx, logs); err != nil && ctx.Err() == nil {
 			r.t.Errorf("serve logs of %s: %v", id, err)

@@ -49,7 +49,9 @@ func (m *Manager) look(ctx context.Context) error {
 				}})
 			}
 		}
-		todo = append(todo, m.settling(v)...)
+		for _, x := range fsm.Volumes.By(v, fsm.ByNode, string(m.cfg.Node)) {
+			todo = append(append(todo, m.settling(v, x)...), m.sharing(v, x)...)
+		}
 		todo = append(todo, m.freezing(v)...)
 		todo = append(todo, m.moving(v)...)
 		todo = append(todo, m.emptying(v, filled)...)
@@ -100,16 +102,13 @@ func (m *Manager) abandon(ctx context.Context, o *opened) error {
 	return nil
 }
 
-// settling returns tasks for the volumes that this node has to settle: they are out of service, and their log is not
-// yet in their map, or is to move to another node.
-func (m *Manager) settling(v *fsm.View) (out []work) {
-	for _, x := range fsm.Volumes.By(v, fsm.ByNode, string(m.cfg.Node)) {
-		if !x.Dirty && x.Move == nil || m.find(x.ID) != nil || fsm.VolumeInService(v, x) || m.settler(x) != m.cfg.Node {
-			continue
-		}
-		out = append(out, work{"settle " + string(x.ID), func(ctx context.Context) error { return m.settleVolume(ctx, x) }})
+// settling returns a task for a volume that this node has to settle: it is out of service, and its log is not yet in
+// its map, or is to move to another node.
+func (m *Manager) settling(v *fsm.View, x fsm.Volume) []work {
+	if !x.Dirty && x.Move == nil || m.find(x.ID) != nil || fsm.VolumeInService(v, x) || m.settler(x) != m.cfg.Node {
+		return nil
 	}
-	return out
+	return []work{{"settle " + string(x.ID), func(ctx context.Context) error { return m.settleVolume(ctx, x) }}}
 }
 
 // settler returns the node that has to settle a volume: its owner or, if that is down, the first other node with a copy

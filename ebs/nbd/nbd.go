@@ -146,6 +146,9 @@ func (s *Server) Run(ctx context.Context, l net.Listener) error {
 	}
 }
 
+// Serve serves one connection like Run, and closes it. It returns when the last request has returned from the device.
+func (s *Server) Serve(ctx context.Context, nc net.Conn) { s.serve(ctx, s.open(nc)) }
+
 // passing reports whether accepting may succeed later, because the process or the system is short of a resource.
 func passing(err error) bool {
 	for _, e := range []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED} {
