@@ -1,6 +1,7 @@
 package cloudwatch
 
 import (
+	"slices"
 	"time"
 
 	"hive/cloudwatch/points"
@@ -13,7 +14,8 @@ type Reading struct {
 	Processor                                time.Duration
 	InBytes, OutBytes, InPackets, OutPackets int64
 	Volumes                                  map[fsm.VolumeID]VolumeReading
-	Group                                    string // its Auto Scaling group; "" without one
+	Shared                                   []fsm.VolumeID // those of Volumes whose counters include other instances
+	Group                                    string         // its Auto Scaling group; "" without one
 }
 
 // VolumeReading is what the counters of a volume say.
@@ -66,7 +68,9 @@ func Measured(before, now Reading, began time.Time, took time.Duration) []points
 		volume := func(name, unit string, value float64) { add("AWS/EBS", "VolumeId", string(id), name, unit, value) }
 		for k, m := range volumeMetrics {
 			volume("Volume"+m.name, m.unit, own[k])
-			all[k] += own[k]
+			if !slices.Contains(now.Shared, id) {
+				all[k] += own[k]
+			}
 		}
 		readTime, writeTime := grown(int64(old.ReadTime), int64(v.ReadTime))/1e9, grown(int64(old.WriteTime), int64(v.WriteTime))/1e9
 		volume("VolumeTotalReadTime", "Seconds", readTime)

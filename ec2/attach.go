@@ -58,8 +58,8 @@ func (s *Service) AttachVolume(ctx context.Context, c *principal.Caller, in *ec2
 	s.Changed(ctx, c, "volume attached", "volume", id, "instance", instance, "device", device)
 	out := &ec2.AttachVolumeOutput{VolumeId: &id, InstanceId: &instance, Device: &device, State: types.VolumeAttachmentStateAttaching,
 		DeleteOnTermination: aws.Bool(false), AttachTime: base.Time(s.Now())}
-	if a := x.Attachment; a != nil && string(a.Instance) == instance {
-		out.AttachTime, out.State = base.Time(a.Time), types.VolumeAttachmentState(a.State)
+	if x, ok := x.For(fsm.InstanceID(instance)); ok {
+		out.AttachTime, out.State = base.Time(x.Attachment.Time), types.VolumeAttachmentState(x.Attachment.State)
 	}
 	return out, nil
 }
@@ -76,11 +76,16 @@ func (s *Service) volumeNow(ctx context.Context, id fsm.VolumeID) (x fsm.Volume,
 // attachable says why a volume cannot be given to an instance under a device's name.
 func attachable(v *fsm.View, x fsm.Volume, instance fsm.InstanceID, device string) error {
 	i, ok := fsm.Instances.Get(v, instance)
+	_, has := x.For(instance)
 	switch {
 	case !ok || i.Account != x.Account || i.State == fsm.InstanceTerminated:
 		return base.NotFound(string(instance))
-	case x.Attachment != nil:
+	case has, x.Attachment != nil && !x.Multi:
 		return base.Bad("VolumeInUse", "%s is already attached to an instance", x.ID)
+	case len(x.Attachments()) >= fsm.MaxAttachments:
+		return base.Bad("AttachmentLimitExceeded", "Volume '%s' is attached to %d instances, which is the limit. Detach it from one of them first.", x.ID, fsm.MaxAttachments)
+	case x.Multi && device == i.RootDevice:
+		return base.Bad(base.CodeCombination, "Volume '%s' has Multi-Attach enabled and cannot be a boot volume. Choose another device than %s.", x.ID, device)
 	case x.Zone != i.Zone:
 		return base.Bad("InvalidVolume.ZoneMismatch", "The volume '%s' is not in the same availability zone as instance '%s'", x.ID, instance)
 	case i.State != fsm.InstanceRunning && i.State != fsm.InstanceStopped:
@@ -116,13 +121,18 @@ func (s *Service) DetachVolume(ctx context.Context, c *principal.Caller, in *ec2
 		if x, err = ownVolume(v, base.Account(c), fsm.VolumeID(id)); err != nil {
 			return nil, err
 		}
+		x, _ = x.For(fsm.InstanceID(aws.ToString(in.InstanceId)))
 		if err := detachable(v, x, in); err != nil {
 			return nil, err
 		}
 		if a := x.Attachment; a.State == fsm.Detaching && (a.Force || !aws.ToBool(in.Force)) {
 			return nil, operation.DryRun(in.DryRun) // it is asked for already
 		}
-		return &fsm.DetachVolume{ID: x.ID, Account: base.Account(c), Force: aws.ToBool(in.Force), Rev: x.Rev}, operation.DryRun(in.DryRun)
+		cmd := &fsm.DetachVolume{ID: x.ID, Account: base.Account(c), Force: aws.ToBool(in.Force), Rev: x.Rev}
+		if x.Multi {
+			cmd.Instance = x.Attachment.Instance
+		}
+		return cmd, operation.DryRun(in.DryRun)
 	})
 	if err != nil {
 		return nil, err
@@ -142,6 +152,9 @@ func detachable(v *fsm.View, x fsm.Volume, in *ec2.DetachVolumeInput) error {
 		return base.Bad("IncorrectState", "Volume '%s' is in the 'available' state.", x.ID)
 	}
 	instance, device := aws.ToString(in.InstanceId), aws.ToString(in.Device)
+	if x.Multi && instance == "" {
+		return base.Bad("MissingParameter", "The request must contain the parameter instanceId, because volume '%s' has Multi-Attach enabled.", x.ID)
+	}
 	if instance != "" && instance != string(a.Instance) || device != "" && device != a.Device {
 		if instance == "" {
 			instance = string(a.Instance)

@@ -97,17 +97,18 @@ func (s *Service) careForLost(ctx context.Context, lost *lostNodes) (next time.D
 	}
 	for _, a := range over {
 		if _, counted := lost.absent[a.Node]; counted {
-			err = errors.Join(err, s.rescue(ctx, a, lost.stuck))
+			hand := func(v *fsm.View) []fsm.Command { return handovers(v, a, lost.dead) }
+			err = errors.Join(err, s.settle(ctx, hand), s.rescue(ctx, a, lost.stuck))
 		}
 	}
 	return next, errors.Join(err, s.settle(ctx, func(v *fsm.View) []fsm.Command { return s.endings(v, over) }))
 }
 
-// absences counts dead nodes that have instances as absent. next is how long it is until the next one.
+// absences counts dead nodes that serve guests as absent. next is how long it is until the next one.
 func (s *Service) absences(v *fsm.View, lost *lostNodes) (out []fsm.Command, next time.Duration) {
 	for node, since := range lost.dead {
 		lease, promised := fsm.HostLeases.Get(v, node)
-		if !promised || lease.Absent || !slices.ContainsFunc(instancesOn(v, node), func(i fsm.Instance) bool { return i.Runs() }) {
+		if !promised || lease.Absent || !servesGuests(v, node) {
 			continue
 		}
 		if left := bootPatience - s.Clock().Sub(since); !lost.met[node] && left > 0 {
@@ -124,6 +125,37 @@ func (s *Service) absences(v *fsm.View, lost *lostNodes) (out []fsm.Command, nex
 	return out, next
 }
 
+// servesGuests reports whether instances run on a node, or reach a volume through it.
+func servesGuests(v *fsm.View, node fsm.NodeID) bool {
+	return slices.ContainsFunc(instancesOn(v, node), func(i fsm.Instance) bool { return i.Runs() }) || len(sharedBy(v, node)) > 0
+}
+
+// sharedBy returns the multi-attach volumes that a node owns and that guests use.
+func sharedBy(v *fsm.View, node fsm.NodeID) (out []fsm.Volume) {
+	for _, x := range fsm.Volumes.By(v, fsm.ByNode, string(node)) {
+		if x.Multi && x.Owner == node && fsm.VolumeInService(v, x) {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// handovers give the multi-attach volumes of a node whose lease has ended to nodes whose guests wait for them.
+func handovers(v *fsm.View, from absent, dead map[fsm.NodeID]time.Time) (out []fsm.Command) {
+	if x, _ := fsm.HostLeases.Get(v, from.Node); x.Rev != from.Rev {
+		return nil // it is back
+	}
+	for _, x := range sharedBy(v, from.Node) {
+		for _, node := range fsm.GuestNodes(v, x) {
+			if _, gone := dead[node]; !gone {
+				out = append(out, fsm.HandVolume(v, x, node))
+				break
+			}
+		}
+	}
+	return out
+}
+
 // count keeps since when this node has known of absences, and returns the nodes that act for their instances no more.
 func (l *lostNodes) count(v *fsm.View, now time.Time) (over []absent) {
 	there := map[fsm.NodeID]fsm.HostLease{}
@@ -134,6 +166,11 @@ func (l *lostNodes) count(v *fsm.View, now time.Time) (over []absent) {
 	}
 	for node := range fsm.Instances.Values(v, fsm.ByNode) {
 		if id := fsm.NodeID(node); !fsm.Members.Has(v, id) { // the others have refused it since it was removed
+			there[id] = fsm.HostLease{Node: id}
+		}
+	}
+	for node := range fsm.Volumes.Values(v, fsm.ByNode) {
+		if id := fsm.NodeID(node); !fsm.Members.Has(v, id) && len(sharedBy(v, id)) > 0 {
 			there[id] = fsm.HostLease{Node: id}
 		}
 	}
@@ -298,7 +335,7 @@ func (s *Service) endingsOn(v *fsm.View, node string) (out []fsm.Command) {
 		}
 		for _, x := range fsm.VolumesOf(v, i.ID) {
 			if x.Attachment.State == fsm.Detaching {
-				out = append(out, &fsm.SetVolumeDetached{ID: x.ID, Generation: x.Generation})
+				out = append(out, &fsm.SetVolumeDetached{ID: x.ID, Generation: x.GuestGeneration()})
 			}
 		}
 		for _, n := range fsm.InterfacesOf(v, i.ID) {

@@ -34,12 +34,12 @@ var modificationFilters = operation.Filters[modificationRow]{Names: map[string]f
 	"original-iops":              func(r modificationRow) []string { return base.Number(r.Modification.IOPS) },
 	"original-size":              func(r modificationRow) []string { return base.Number(r.Modification.Size) },
 	"original-volume-type":       func(r modificationRow) []string { return base.One(r.Modification.Type) },
-	"originalMultiAttachEnabled": func(modificationRow) []string { return base.YesNo(false) },
+	"originalMultiAttachEnabled": func(r modificationRow) []string { return base.YesNo(r.Modification.Multi) },
 	"start-time":                 func(r modificationRow) []string { return base.Moment(r.Modification.Started) },
 	"target-iops":                func(r modificationRow) []string { return base.Number(r.IOPS) },
 	"target-size":                func(r modificationRow) []string { return base.Number(r.Size) },
 	"target-volume-type":         func(r modificationRow) []string { return base.One(r.Type) },
-	"targetMultiAttachEnabled":   func(modificationRow) []string { return base.YesNo(false) },
+	"targetMultiAttachEnabled":   func(r modificationRow) []string { return base.YesNo(r.Multi) },
 	"volume-id":                  func(r modificationRow) []string { return base.One(r.ID) },
 }}
 
@@ -48,9 +48,9 @@ func modificationOut(r modificationRow) types.VolumeModification {
 	out := types.VolumeModification{
 		VolumeId: aws.String(string(r.ID)), ModificationState: r.state(), Progress: aws.Int64(0), StartTime: base.Time(m.Started),
 		OriginalSize: aws.Int32(int32(m.Size)), OriginalVolumeType: types.VolumeType(m.Type), OriginalIops: ptr32(m.IOPS), OriginalThroughput: ptr32(m.Throughput),
-		OriginalMultiAttachEnabled: aws.Bool(false),
+		OriginalMultiAttachEnabled: aws.Bool(m.Multi),
 		TargetSize:                 aws.Int32(int32(r.Size)), TargetVolumeType: types.VolumeType(r.Type), TargetIops: ptr32(r.IOPS), TargetThroughput: ptr32(r.Throughput),
-		TargetMultiAttachEnabled: aws.Bool(false),
+		TargetMultiAttachEnabled: aws.Bool(r.Multi),
 	}
 	if !r.modifying {
 		// The guest was stopped before it could tell: its next start has the new size, so nothing was left to wait for.
@@ -66,7 +66,7 @@ func (s *Service) ModifyVolume(ctx context.Context, c *principal.Caller, in *ec2
 	if err != nil {
 		return nil, err
 	}
-	if err := constants.Supports(in, "VolumeId", "Size", "VolumeType", "Iops", "Throughput"); err != nil {
+	if err := constants.Supports(in, "VolumeId", "Size", "VolumeType", "Iops", "Throughput", "MultiAttachEnabled"); err != nil {
 		return nil, err
 	}
 	if in.Size == nil && in.VolumeType == "" && in.Iops == nil && in.Throughput == nil && in.MultiAttachEnabled == nil {
@@ -89,7 +89,10 @@ func (s *Service) ModifyVolume(ctx context.Context, c *principal.Caller, in *ec2
 		cmd := &fsm.ModifyVolume{
 			ID: x.ID, Account: x.Account, Size: target.Size, Type: target.Type, IOPS: target.IOPS, Throughput: target.Throughput, Now: s.Now(),
 		}
-		target.Modification = &fsm.VolumeModification{Size: x.Size, Type: x.Type, IOPS: x.IOPS, Throughput: x.Throughput, Started: cmd.Now}
+		if target.Multi != x.Multi {
+			cmd.Multi = aws.Bool(target.Multi)
+		}
+		target.Modification = &fsm.VolumeModification{Size: x.Size, Type: x.Type, IOPS: x.IOPS, Throughput: x.Throughput, Multi: x.Multi, Started: cmd.Now}
 		row = modificationRow{target, true} // as in AWS, whatever the next description tells
 		return cmd, operation.DryRun(in.DryRun)
 	}, fsm.ErrInUse, fsm.ErrInvalid)
@@ -124,7 +127,31 @@ func modifiedVolume(x fsm.Volume, in *ec2.ModifyVolumeInput) (fsm.Volume, error)
 		shape.Throughput = &x.Throughput
 	}
 	target := x
-	return target, shapeVolume(&target, shape, 0)
+	if in.MultiAttachEnabled != nil {
+		target.Multi = *in.MultiAttachEnabled
+	}
+	if err := shapeVolume(&target, shape, 0); err != nil {
+		return x, err
+	}
+	return target, checkMultiAttachChange(x, target)
+}
+
+// checkMultiAttachChange refuses what cannot be changed about a multi-attach volume. Source: "Attach an EBS volume to multiple EC2 instances
+// using Multi-Attach", Amazon EBS User Guide.
+func checkMultiAttachChange(x, target fsm.Volume) error {
+	switch {
+	case !x.Multi && !target.Multi:
+		return nil
+	case x.Multi && x.Type == "io1":
+		return base.Bad(base.CodeCombination, "An io1 volume with Multi-Attach enabled cannot be modified. Create an io2 volume from a snapshot of it.")
+	case x.Multi && target.Type != x.Type:
+		return base.Bad(base.CodeCombination, "The type of a volume with Multi-Attach enabled cannot be modified. Disable Multi-Attach first.")
+	case target.Type != "io2":
+		return base.Bad(base.CodeCombination, "Multi-Attach cannot be enabled for an existing %s volume. Change its type to io2.", target.Type)
+	case target.Multi != x.Multi && x.Attachment != nil:
+		return base.Bad("VolumeInUse", "Multi-Attach cannot be enabled or disabled while volume %s is attached. Detach it from all instances first.", x.ID)
+	}
+	return nil
 }
 
 // modificationRows are the account's volumes that were modified: those of ids, or all.

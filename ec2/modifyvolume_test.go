@@ -64,7 +64,7 @@ func TestAVolumeKeepsWhatAModificationLeavesOut(t *testing.T) {
 		{sdk.ModifyVolumeInput{Throughput: aws.Int32(1001)}, "InvalidParameterValue"},
 		{sdk.ModifyVolumeInput{VolumeType: "gp2", Iops: aws.Int32(3000)}, "InvalidParameterCombination"},
 		{sdk.ModifyVolumeInput{}, "InvalidParameterCombination"},
-		{sdk.ModifyVolumeInput{MultiAttachEnabled: aws.Bool(true)}, "UnsupportedOperation"},
+		{sdk.ModifyVolumeInput{MultiAttachEnabled: aws.Bool(true)}, "InvalidParameterCombination"},
 	} {
 		made, err := r.Client.CreateVolume(r.ctx, &sdk.CreateVolumeInput{
 			AvailabilityZone: str(storageZone), Size: aws.Int32(100), VolumeType: "gp3", Iops: aws.Int32(4000), Throughput: aws.Int32(500),

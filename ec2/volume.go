@@ -21,37 +21,33 @@ type volumeRow struct {
 	tags []fsm.Tag
 }
 
-func (r volumeRow) attachment() fsm.Attachment {
-	if r.Attachment == nil {
-		return fsm.Attachment{}
+// byAttachment returns a filter that has the values of all attachments.
+func byAttachment(values func(fsm.Attachment) []string) func(volumeRow) []string {
+	return func(r volumeRow) (out []string) {
+		for _, a := range r.Attachments() {
+			out = append(out, values(a)...)
+		}
+		return out
 	}
-	return *r.Attachment
-}
-
-func (r volumeRow) attached(values func(fsm.Attachment) []string) []string {
-	if r.Attachment == nil {
-		return nil
-	}
-	return values(*r.Attachment)
 }
 
 // volumeFilters are the filters of DescribeVolumes. Source: DescribeVolumes, Amazon EC2 API Reference.
 func (s *Service) volumeFilters() operation.Filters[volumeRow] {
 	return operation.Filters[volumeRow]{
 		Names: map[string]func(volumeRow) []string{
-			"attachment.attach-time": func(r volumeRow) []string { return base.Moment(r.attachment().Time) },
-			"attachment.delete-on-termination": func(r volumeRow) []string {
-				return r.attached(func(a fsm.Attachment) []string { return base.YesNo(a.DeleteOnTermination) })
-			},
-			"attachment.device":      func(r volumeRow) []string { return base.One(r.attachment().Device) },
-			"attachment.instance-id": func(r volumeRow) []string { return base.One(r.attachment().Instance) },
-			"attachment.status":      func(r volumeRow) []string { return base.One(r.attachment().State) },
+			"attachment.attach-time": byAttachment(func(a fsm.Attachment) []string { return base.Moment(a.Time) }),
+			"attachment.delete-on-termination": byAttachment(func(a fsm.Attachment) []string {
+				return base.YesNo(a.DeleteOnTermination)
+			}),
+			"attachment.device":      byAttachment(func(a fsm.Attachment) []string { return base.One(a.Device) }),
+			"attachment.instance-id": byAttachment(func(a fsm.Attachment) []string { return base.One(a.Instance) }),
+			"attachment.status":      byAttachment(func(a fsm.Attachment) []string { return base.One(a.State) }),
 			"availability-zone":      func(r volumeRow) []string { return base.One(r.Zone) },
 			"availability-zone-id":   func(r volumeRow) []string { return base.One(s.ZoneID(r.Zone)) },
 			"create-time":            func(r volumeRow) []string { return base.Moment(r.Created) },
 			"encrypted":              func(r volumeRow) []string { return base.YesNo(len(r.Key) > 0) },
 			"fast-restored":          func(r volumeRow) []string { return base.YesNo(r.Fast) },
-			"multi-attach-enabled":   func(volumeRow) []string { return base.YesNo(false) },
+			"multi-attach-enabled":   func(r volumeRow) []string { return base.YesNo(r.Multi) },
 			"operator.managed":       func(volumeRow) []string { return base.YesNo(false) },
 			"operator.principal":     base.None[volumeRow],
 			"size":                   func(r volumeRow) []string { return base.Number(r.Size) },
@@ -95,7 +91,7 @@ func volumeRows(v *fsm.View, owner fsm.AccountID, ids []string) ([]volumeRow, er
 
 // CreateVolume makes a volume that is not attached.
 func (s *Service) CreateVolume(ctx context.Context, c *principal.Caller, in *ec2.CreateVolumeInput) (*ec2.CreateVolumeOutput, error) {
-	if err := constants.Supports(in, "AvailabilityZone", "AvailabilityZoneId", "Size", "SnapshotId", "VolumeType", "Iops", "Throughput", "TagSpecifications", "ClientToken", "Encrypted", "KmsKeyId"); err != nil {
+	if err := constants.Supports(in, "AvailabilityZone", "AvailabilityZoneId", "Size", "SnapshotId", "VolumeType", "Iops", "Throughput", "TagSpecifications", "ClientToken", "Encrypted", "KmsKeyId", "MultiAttachEnabled"); err != nil {
 		return nil, err
 	}
 	if err := keyWishOf(in.Encrypted, in.KmsKeyId).check(); err != nil {
@@ -191,6 +187,9 @@ func (s *Service) newCreateVolume(v *fsm.View, c *principal.Caller, in *ec2.Crea
 	if err := shapeVolume(&x, shape, least); err != nil {
 		return nil, err
 	}
+	if x.Multi = aws.ToBool(in.MultiAttachEnabled); x.Multi && x.Type != "io1" && x.Type != "io2" {
+		return nil, base.Bad(base.CodeCombination, "The parameter MultiAttachEnabled is not supported for %s volumes. Use the type io2 or io1.", x.Type)
+	}
 	if err := s.placeVolume(s.cfg.Nodes(), &x, ""); err != nil {
 		return nil, err
 	}
@@ -220,12 +219,11 @@ func (s *Service) volumeOut(r volumeRow) types.Volume {
 		VolumeId: aws.String(string(r.ID)), AvailabilityZone: aws.String(r.Zone), CreateTime: base.Time(r.Created), Encrypted: aws.Bool(len(r.Key) > 0),
 		KmsKeyId: s.keyARN(r.Account, r.Key),
 		Size:     aws.Int32(int32(r.Size)), SnapshotId: aws.String(string(r.Snapshot)), State: types.VolumeState(r.State()),
-		VolumeType: types.VolumeType(r.Type), Iops: ptr32(r.IOPS), Throughput: ptr32(r.Throughput), MultiAttachEnabled: aws.Bool(false), FastRestored: fastRestored(r.Fast),
+		VolumeType: types.VolumeType(r.Type), Iops: ptr32(r.IOPS), Throughput: ptr32(r.Throughput), MultiAttachEnabled: aws.Bool(r.Multi), FastRestored: fastRestored(r.Fast),
 		Tags: base.TagsHeld(r.tags), Attachments: []types.VolumeAttachment{},
 	}
-	if r.Attachment != nil {
-		a := attachmentOut(r.Volume)
-		out.Attachments = append(out.Attachments, a)
+	for _, a := range r.Attachments() {
+		out.Attachments = append(out.Attachments, attachmentOut(r.ID, a))
 	}
 	return out
 }
@@ -238,10 +236,10 @@ func fastRestored(yes bool) *bool {
 	return &yes
 }
 
-func attachmentOut(x fsm.Volume) types.VolumeAttachment {
+func attachmentOut(id fsm.VolumeID, a fsm.Attachment) types.VolumeAttachment {
 	return types.VolumeAttachment{
-		AttachTime: base.Time(x.Attachment.Time), DeleteOnTermination: aws.Bool(x.Attachment.DeleteOnTermination), Device: aws.String(x.Attachment.Device),
-		InstanceId: aws.String(string(x.Attachment.Instance)), State: types.VolumeAttachmentState(x.Attachment.State), VolumeId: aws.String(string(x.ID)),
+		AttachTime: base.Time(a.Time), DeleteOnTermination: aws.Bool(a.DeleteOnTermination), Device: aws.String(a.Device),
+		InstanceId: aws.String(string(a.Instance)), State: types.VolumeAttachmentState(a.State), VolumeId: aws.String(string(id)),
 	}
 }
 

@@ -112,7 +112,7 @@ func TestAWrongVolumeIsRefusedInAWSsWords(t *testing.T) {
 		"token too long":         {sdk.CreateVolumeInput{Size: aws.Int32(1), ClientToken: str(strings.Repeat("x", 65))}, "InvalidParameterValue"},
 		"tags of another thing":  {sdk.CreateVolumeInput{Size: aws.Int32(1), TagSpecifications: []types.TagSpecification{{ResourceType: "instance", Tags: []types.Tag{{Key: str("a")}}}}}, "InvalidParameterValue"},
 		"a reserved tag":         {sdk.CreateVolumeInput{Size: aws.Int32(1), TagSpecifications: []types.TagSpecification{{ResourceType: "volume", Tags: []types.Tag{{Key: str("aws:x")}}}}}, "InvalidParameterValue"},
-		"several attachments":    {sdk.CreateVolumeInput{Size: aws.Int32(1), MultiAttachEnabled: aws.Bool(true)}, "UnsupportedOperation"},
+		"several attachments":    {sdk.CreateVolumeInput{Size: aws.Int32(1), MultiAttachEnabled: aws.Bool(true)}, "InvalidParameterCombination"},
 		"a key of an encryption": {sdk.CreateVolumeInput{Size: aws.Int32(1), KmsKeyId: str("k")}, "InvalidParameterDependency"},
 	} {
 		t.Run(name, func(t *testing.T) {

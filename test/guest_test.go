@@ -60,6 +60,7 @@ func TestRealGuests(t *testing.T) {
 		{"AllNodesDescribeTheSame", describedTheSame},
 		{"TheyReachEachOtherByIPv6", reachByIPv6},
 		{"AVolumeMovesBetweenInstances", volumeMoves},
+		{"TwoGuestsShareAVolume", volumeIsShared},
 		{"AnInterfaceIsPluggedIntoARunningGuest", interfaceMoves},
 		{"AGuestHasItsRolesCredentials", roleCredentials},
 		{"ALoadBalancerLeadsToAGuest", balances},

@@ -83,6 +83,12 @@ func (l *lab) attach(t *testing.T, volume, instance, device string) string {
 		}
 		return nil
 	})
+	return l.deviceOf(t, volume, instance)
+}
+
+// deviceOf waits until a guest has a volume, and returns its device name there.
+func (l *lab) deviceOf(t *testing.T, volume, instance string) string {
+	t.Helper()
 	find := fmt.Sprintf(`for s in /sys/block/vd*/serial; do [ "$(cat $s)" = %s ] && d=${s%%/serial} && echo /dev/${d##*/} && exit; done; exit 1`, strings.ReplaceAll(volume, "-", ""))
 	l.waitSh(t, instance, "the device of "+volume, find)
 	return strings.TrimSpace(l.on(t, instance, find))

@@ -33,7 +33,7 @@ type Group interface {
 }
 
 // Volumes opens and closes volumes on this node. Both methods are idempotent. Attach fails when the generation is no
-// longer the volume's current one. Detach of a volume that is not open succeeds.
+// longer the guest's current one (fsm.Volume.GuestGeneration). Detach of a volume that is not open succeeds.
 type Volumes interface {
 	Attach(ctx context.Context, id fsm.VolumeID, generation uint64) (socket, export string, err error)
 	Detach(ctx context.Context, id fsm.VolumeID, generation uint64) error

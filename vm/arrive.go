@@ -103,10 +103,7 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 		if !ok {
 			return immovable("its volume %s is just being attached", x.ID)
 		}
-		dial := func(ctx context.Context) (net.Conn, error) {
-			return g.a.cfg.Peers.Open(ctx, o.From, g.id, string(x.ID))
-		}
-		socket, export, err := g.a.cfg.Volumes.Forward(ctx, x.ID, dial)
+		socket, export, err := g.reachVolume(ctx, x, o.From)
 		if err != nil {
 			return fmt.Errorf("volume %s: %w", x.ID, err)
 		}
@@ -145,6 +142,16 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 		return immovable("QEMU %s is here, whose emulated processor differs from that of %s", version, o.Version)
 	}
 	return nil
+}
+
+// reachVolume serves a volume of a guest that still runs on another node.
+func (g *guest) reachVolume(ctx context.Context, x fsm.Volume, from fsm.NodeID) (socket, export string, err error) {
+	if x.Multi { // its owner serves every node, and takes the writes of the one that has the instance
+		return g.a.cfg.Volumes.Attach(ctx, x.ID, x.GuestGeneration())
+	}
+	return g.a.cfg.Volumes.Forward(ctx, x.ID, func(ctx context.Context) (net.Conn, error) {
+		return g.a.cfg.Peers.Open(ctx, from, g.id, string(x.ID))
+	})
 }
 
 // receive connects the QEMU that waits to the one that has the guest.

@@ -129,7 +129,7 @@ func (g *guest) describe(ctx context.Context, r record) (offer, error) {
 		return o, immovable("an earlier version has started it; it can move once it has been stopped and started")
 	}
 	for _, x := range r.disks {
-		name := g.deviceOf(x.ID, x.Generation)
+		name := g.deviceOf(x.ID, x.GuestGeneration())
 		o.Volumes[x.ID] = plugged{Name: name, Port: has.ports[name]}
 	}
 	for _, n := range r.more {
@@ -165,7 +165,7 @@ func (g *guest) unsettled(r record) string {
 		return "it is being rebooted"
 	}
 	for _, x := range r.disks {
-		if x.Attachment.State != fsm.Attached || g.st.Volumes[x.ID] != x.Generation || grows(x) {
+		if x.Attachment.State != fsm.Attached || g.st.Volumes[x.ID] != x.GuestGeneration() || x.Grows() {
 			return "its volume " + string(x.ID) + " is just being changed"
 		}
 	}
@@ -329,8 +329,8 @@ func (g *guest) giveVolumes(ctx context.Context, r record, to fsm.NodeID) (map[f
 		err := g.a.cfg.Control.View(func(v *fsm.View) (err error) {
 			missing := false
 			for _, x := range fsm.VolumesOf(v, g.id) {
-				given[x.ID] = x.Generation
-				missing = missing || x.Owner != to
+				given[x.ID] = x.GuestGeneration()
+				missing = missing || x.Owner != to && !x.Multi
 			}
 			if missing {
 				cmd, err = fsm.GiveVolumes(v, g.id, r.Boot, to)
@@ -397,7 +397,7 @@ func (g *guest) comeBack(ctx context.Context) error {
 	if err != nil || !r.mine {
 		return err
 	}
-	if slices.ContainsFunc(r.disks, func(x fsm.Volume) bool { return x.Owner != g.a.cfg.Node }) {
+	if slices.ContainsFunc(r.disks, func(x fsm.Volume) bool { return x.Owner != g.a.cfg.Node && !x.Multi }) {
 		now, err := g.giveVolumes(ctx, r, g.a.cfg.Node)
 		if err != nil {
 			return err

@@ -7,11 +7,6 @@ import (
 	"hive/fsm"
 )
 
-// grows tells whether nobody has recorded yet that the guest sees the size of its volume.
-func grows(x fsm.Volume) bool {
-	return x.Modification != nil && x.Modification.Ended == 0 && x.Modification.Generation == x.Generation
-}
-
 // growVolume shows the guest the new size of a volume and records that. Each step can be repeated, so a daemon that is
 // killed in between leaves the rest to the next one.
 //
@@ -19,13 +14,13 @@ func grows(x fsm.Volume) bool {
 // ended the old connection. QEMU connects again at its next request, for which an idle guest gives no reason, so a read
 // of one sector does.
 func (g *guest) growVolume(ctx context.Context, x fsm.Volume) error {
-	name, size := g.deviceOf(x.ID, x.Generation), x.Size<<30
+	name, size := g.deviceOf(x.ID, x.GuestGeneration()), x.Size<<30
 	has, err := g.sizeOf(ctx, name)
 	if err != nil {
 		return err
 	}
 	if has < size {
-		if _, _, err := g.a.cfg.Volumes.Attach(ctx, x.ID, x.Generation); err != nil {
+		if _, _, err := g.a.cfg.Volumes.Attach(ctx, x.ID, x.GuestGeneration()); err != nil {
 			return err
 		}
 		read := map[string]any{"command-line": "qemu-io " + name + ` "read 0 512"`}
@@ -37,7 +32,7 @@ func (g *guest) growVolume(ctx context.Context, x fsm.Volume) error {
 		}
 		g.log.Info("the guest sees that a volume has grown", "volume", x.ID, "size_gib", x.Size)
 	}
-	return g.propose(ctx, &fsm.SetVolumeResized{ID: x.ID, Generation: x.Generation, Size: x.Size, Now: g.a.now()})
+	return g.propose(ctx, &fsm.SetVolumeResized{ID: x.ID, Generation: x.GuestGeneration(), Size: x.Size, Now: g.a.now()})
 }
 
 // sizeOf returns the size in bytes that QEMU has for a block node.

@@ -336,7 +336,7 @@ func (g *guest) adopt() error {
 func stateOf(r record) *state {
 	st := &state{Boot: r.Boot, Interface: r.Interface, Reboots: r.Reboots, Volumes: map[fsm.VolumeID]uint64{}, Interfaces: map[fsm.InterfaceID]string{}}
 	for _, x := range r.disks {
-		st.Volumes[x.ID] = x.Generation
+		st.Volumes[x.ID] = x.GuestGeneration()
 	}
 	for _, n := range r.more {
 		st.Interfaces[n.ID] = n.AttachmentID()

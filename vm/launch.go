@@ -93,7 +93,7 @@ func (g *guest) start(ctx context.Context, r record) error {
 		return err
 	}
 	for _, x := range r.disks {
-		socket, export, err := g.a.cfg.Volumes.Attach(ctx, x.ID, x.Generation)
+		socket, export, err := g.a.cfg.Volumes.Attach(ctx, x.ID, x.GuestGeneration())
 		if err != nil {
 			return fmt.Errorf("open volume %s: %w", x.ID, err)
 		}
@@ -161,7 +161,7 @@ func (g *guest) forgetProcess() error {
 // diskOf describes a volume to QEMU. The device's name has the generation, so that what remains of a forcibly
 // detached volume is not mistaken for the next attachment.
 func (g *guest) diskOf(x fsm.Volume, socket, export string) qemu.Disk {
-	return qemu.Disk{Name: g.deviceOf(x.ID, x.Generation), Serial: serialOf(x.ID), Socket: socket, Export: export}
+	return qemu.Disk{Name: g.deviceOf(x.ID, x.GuestGeneration()), Serial: serialOf(x.ID), Socket: socket, Export: export}
 }
 
 func serialOf(id fsm.VolumeID) string { return strings.Replace(string(id), "-", "", 1) }

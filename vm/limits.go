@@ -79,7 +79,7 @@ type limited struct {
 }
 
 func (g *guest) hasLimits(x fsm.Volume) bool {
-	return g.limited[x.ID] == limited{x.Generation, limitsOf(x)}
+	return g.limited[x.ID] == limited{x.GuestGeneration(), limitsOf(x)}
 }
 
 // limitVolume has QEMU give a volume the performance of its record. A limit that QEMU has already is not set again, because that would fill
@@ -88,7 +88,7 @@ func (g *guest) limitVolume(ctx context.Context, x fsm.Volume) error {
 	if g.hasLimits(x) {
 		return nil
 	}
-	device, want := "/machine/peripheral/"+g.deviceOf(x.ID, x.Generation)+"/virtio-backend", limitsOf(x)
+	device, want := "/machine/peripheral/"+g.deviceOf(x.ID, x.GuestGeneration())+"/virtio-backend", limitsOf(x)
 	has, err := g.limitsIn(ctx, device)
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (g *guest) limitVolume(ctx context.Context, x fsm.Volume) error {
 	if g.limited == nil {
 		g.limited = map[fsm.VolumeID]limited{}
 	}
-	g.limited[x.ID] = limited{x.Generation, want}
+	g.limited[x.ID] = limited{x.GuestGeneration(), want}
 	return nil
 }
 

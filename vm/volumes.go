@@ -32,7 +32,7 @@ func (g *guest) plugVolumes(ctx context.Context, r record) (time.Duration, error
 	settled := true
 	for _, x := range r.disks {
 		wanted[x.ID] = x
-		settled = settled && x.Attachment.State == fsm.Attached && g.st.Volumes[x.ID] == x.Generation && g.hasLimits(x) && !grows(x)
+		settled = settled && x.Attachment.State == fsm.Attached && g.st.Volumes[x.ID] == x.GuestGeneration() && g.hasLimits(x) && !x.Grows()
 	}
 	if settled && len(wanted) == len(g.st.Volumes) {
 		g.set("")
@@ -45,8 +45,8 @@ func (g *guest) plugVolumes(ctx context.Context, r record) (time.Duration, error
 	var wait time.Duration
 	var errs []error
 	for _, id := range slices.Sorted(maps.Keys(g.st.Volumes)) {
-		if x, ok := wanted[id]; !ok || x.Generation != g.st.Volumes[id] || x.Attachment.State == fsm.Detaching {
-			again, err := g.takeVolume(ctx, id, devices, !ok || x.Generation != g.st.Volumes[id] || x.Attachment.Force)
+		if x, ok := wanted[id]; !ok || x.GuestGeneration() != g.st.Volumes[id] || x.Attachment.State == fsm.Detaching {
+			again, err := g.takeVolume(ctx, id, devices, !ok || x.GuestGeneration() != g.st.Volumes[id] || x.Attachment.Force)
 			wait, errs = sooner(wait, again), append(errs, err)
 		}
 	}
@@ -54,7 +54,7 @@ func (g *guest) plugVolumes(ctx context.Context, r record) (time.Duration, error
 		var err error
 		switch _, open := g.st.Volumes[x.ID]; {
 		case x.Attachment.State == fsm.Detaching && !open:
-			err = g.propose(ctx, &fsm.SetVolumeDetached{ID: x.ID, Generation: x.Generation})
+			err = g.propose(ctx, &fsm.SetVolumeDetached{ID: x.ID, Generation: x.GuestGeneration()})
 		case x.Attachment.State == fsm.Detaching || g.unplugs[x.ID] != nil: // handled above
 		default:
 			err = g.giveVolume(ctx, x, devices)
@@ -134,14 +134,14 @@ func (g *guest) devices(ctx context.Context) (devices, error) {
 
 // giveVolume opens a volume, plugs it into the guest and records that. Steps that are already done are skipped.
 func (g *guest) giveVolume(ctx context.Context, x fsm.Volume, has devices) error {
-	if g.st.Volumes[x.ID] != x.Generation {
+	if g.st.Volumes[x.ID] != x.GuestGeneration() {
 		g.set("is being given volume " + string(x.ID))
-		g.st.Volumes[x.ID] = x.Generation
+		g.st.Volumes[x.ID] = x.GuestGeneration()
 		if err := g.save(); err != nil {
 			return err
 		}
 	}
-	if _, plugged := has.ports[g.deviceOf(x.ID, x.Generation)]; !plugged {
+	if _, plugged := has.ports[g.deviceOf(x.ID, x.GuestGeneration())]; !plugged {
 		if err := g.plug(ctx, x, &has); err != nil {
 			return fmt.Errorf("volume %s: %w", x.ID, err)
 		}
@@ -150,7 +150,7 @@ func (g *guest) giveVolume(ctx context.Context, x fsm.Volume, has devices) error
 	if err := g.limitVolume(ctx, x); err != nil {
 		return fmt.Errorf("performance of volume %s: %w", x.ID, err)
 	}
-	if grows(x) {
+	if x.Grows() {
 		if err := g.growVolume(ctx, x); err != nil {
 			return fmt.Errorf("volume %s grows: %w", x.ID, err)
 		}
@@ -158,14 +158,14 @@ func (g *guest) giveVolume(ctx context.Context, x fsm.Volume, has devices) error
 	if x.Attachment.State != fsm.Attaching {
 		return nil
 	}
-	return g.propose(ctx, &fsm.SetVolumeAttached{ID: x.ID, Generation: x.Generation})
+	return g.propose(ctx, &fsm.SetVolumeAttached{ID: x.ID, Generation: x.GuestGeneration()})
 }
 
 func (g *guest) plug(ctx context.Context, x fsm.Volume, has *devices) error {
 	if len(has.free) == 0 {
 		return fmt.Errorf("%w: all %d ports are in use", qemu.ErrSpec, qemu.MaxDisks)
 	}
-	socket, export, err := g.a.cfg.Volumes.Attach(ctx, x.ID, x.Generation)
+	socket, export, err := g.a.cfg.Volumes.Attach(ctx, x.ID, x.GuestGeneration())
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,7 @@ type guests struct {
 	connects net.Listener          // connections from other nodes to instances' ports
 	logs     net.Listener          // connections from other nodes to replicas of volumes' logs
 	gpus     map[string][]string   // see offerGPUs; set before any service starts
+	hubs     net.Listener          // connections from other nodes to the multi-attach volumes that this one owns
 
 	volumeCalls, instanceCalls lateHandler
 }

@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"hive/cloudwatch"
@@ -49,7 +51,7 @@ func (n *Node) readings() map[fsm.InstanceID]cloudwatch.Reading {
 	processor, carried, usage := agent.Processor(), network.Carried(), volumes.Usage()
 	out := map[fsm.InstanceID]cloudwatch.Reading{}
 	err := n.control.Recall(func(v *fsm.View) error {
-		for id, used := range processor {
+		for _, id := range slices.Sorted(maps.Keys(processor)) {
 			i, ok := fsm.Instances.Get(v, id)
 			if !ok || i.State != fsm.InstanceRunning {
 				continue
@@ -57,12 +59,16 @@ func (n *Node) readings() map[fsm.InstanceID]cloudwatch.Reading {
 			net := carried[id]
 			member, _ := fsm.ScalingMembers.Get(v, id)
 			r := cloudwatch.Reading{
-				Instance: i, Processor: used, InBytes: net.InBytes, OutBytes: net.OutBytes, InPackets: net.InPackets, OutPackets: net.OutPackets,
+				Instance: i, Processor: processor[id], InBytes: net.InBytes, OutBytes: net.OutBytes, InPackets: net.InPackets, OutPackets: net.OutPackets,
 				Volumes: map[fsm.VolumeID]cloudwatch.VolumeReading{}, Group: member.GroupName,
 			}
 			for _, x := range fsm.VolumesOf(v, id) {
 				if u, ok := usage[x.ID]; ok {
 					r.Volumes[x.ID] = cloudwatch.VolumeReading(u)
+					if x.Multi { // its owner counts for all instances, and the first one here tells it
+						r.Shared = append(r.Shared, x.ID)
+						delete(usage, x.ID)
+					}
 				}
 			}
 			out[id] = r

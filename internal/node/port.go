@@ -22,6 +22,7 @@ func (n *Node) listen() error {
 		return err
 	}
 	n.guests.connects, n.guests.logs = n.port.Stream(protoConnect), n.port.Stream(ebs.Proto)
+	n.guests.hubs = n.port.Stream(ebs.HubProto)
 	return nil
 }
 
