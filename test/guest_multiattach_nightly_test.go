@@ -56,9 +56,13 @@ func (s *sharer) finds(t *testing.T, of *sharer, n int) {
 
 func (s *sharer) moveTo(t *testing.T, to *rig.Node) {
 	t.Helper()
-	if out, err := hive(t, "instance", "migrate", s.id, "--to", to.Name, "--hive-dir", to.Dir); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	waitFor(t, to.Name+" to take guests", func() error { // a node that has just started still counts as absent
+		out, err := hive(t, "instance", "migrate", s.id, "--to", to.Name, "--hive-dir", to.Dir)
+		if err != nil && !strings.Contains(out, "does not answer") {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return err
+	})
 }
 
 // TestGuestsShareAVolumeThroughFaults has two guests on two nodes write to one volume while daemons restart, guests move and nodes are lost.
