@@ -91,8 +91,11 @@ func UseForDecision(d *Draft, node NodeID) NodeUse {
 
 // takesHeld reports whether an instance that is placed gets the free room of a reservation. One that runs already brings its room along.
 func takesHeld(v *View, i Instance) bool {
+	if i.CapacityReservation == "" {
+		return false
+	}
 	now, _ := Instances.Get(v, i.ID)
-	return i.CapacityReservation != "" && !now.Runs()
+	return !now.Runs()
 }
 
 // checkHeld refuses instances for which their reservation has no room on their nodes (ErrConflict).

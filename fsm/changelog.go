@@ -57,7 +57,7 @@ func (l *changeLog) add(list []loggedChange) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	keep := sort.Search(len(l.entries), func(i int) bool { return l.entries[i].index >= list[0].index })
-	l.entries = append(l.entries[:keep:keep], list...)
+	l.entries = append(l.entries[:keep], list...) // readers copy what they need under the lock
 	if extra := len(l.entries) - changesKept; extra > changesKept {
 		l.after = l.entries[extra-1].index
 		l.entries = slices.Clone(l.entries[extra:])
@@ -103,6 +103,7 @@ func (t *plainTable) note(w *Writer, key string, old, now any) {
 		return
 	}
 	c := Change{Table: t.table, Key: key}
+	c.values = make([]IndexValue, 0, len(t.indexes))
 	for _, ix := range t.indexes {
 		for _, x := range []any{old, now} {
 			if x == nil {

@@ -99,8 +99,11 @@ type Token struct {
 // Tables of the control group.
 var (
 	clusters = Table[string, Cluster]{Name: "cluster"}
-	Members  = Table[NodeID, Member]{Name: "members", Watch: watchMember}
-	Tokens   = Table[string, Token]{Name: "tokens"}
+	Members  = Table[NodeID, Member]{
+		Name: "members", Watch: watchMember,
+		Indexes: []TableIndex[Member]{{ByZone, func(x *Member) []string { return []string{zoneMark + x.Zone} }}},
+	}
+	Tokens = Table[string, Token]{Name: "tokens"}
 )
 
 const theCluster = "cluster"

@@ -49,6 +49,7 @@ const (
 	ByAssociation   IndexName = "association" // for instances: the association with an instance profile
 	ByResource      IndexName = "resource"    // for tags
 	ByName          IndexName = "name"        // the account, a slash and the name; for access points: the alias
+	ByZone          IndexName = "zone"        // for members: zoneMark and the zone
 	ByBucket        IndexName = "bucket"
 	ByScalingGroup  IndexName = "scaling-group"
 	ByUnfinished    IndexName = "unfinished" // for activities that go on: their scaling group
@@ -75,10 +76,10 @@ func under[T ~string](ids ...T) []string {
 // deriveIndexes adds the indexes that follow from Owner and ID.
 func (t *plainTable) deriveIndexes() {
 	if t.accountOf != nil {
-		t.indexes = append(t.indexes, plainIndex{ByAccount, func(x any) []string { return under(t.accountOf(x)) }})
+		t.indexes = append(t.indexes, plainIndex{ByAccount, indexBucket(t.table, ByAccount), func(x any) []string { return under(t.accountOf(x)) }})
 	}
 	if t.id != nil {
-		t.indexes = append(t.indexes, plainIndex{ByID, func(x any) []string { return []string{t.id(x)} }})
+		t.indexes = append(t.indexes, plainIndex{ByID, indexBucket(t.table, ByID), func(x any) []string { return []string{t.id(x)} }})
 	}
 }
 
@@ -186,15 +187,14 @@ func (t *plainTable) reindex(w *Writer, key string, old, now any) {
 		if now != nil {
 			after = ix.of(now)
 		}
-		name := indexBucket(t.table, ix.name)
 		for _, value := range before {
 			if value != "" && !slices.Contains(after, value) {
-				w.unlist(name, indexKey(value, key))
+				w.unlist(ix.bucket, indexKey(value, key))
 			}
 		}
 		for _, value := range after {
 			if value != "" && !slices.Contains(before, value) {
-				w.list(name, indexKey(value, key))
+				w.list(ix.bucket, indexKey(value, key))
 			}
 		}
 	}
@@ -229,7 +229,7 @@ func (w *Writer) unlist(index string, key []byte) {
 // definitions returns the names of the buckets of the table's indexes.
 func (t *plainTable) definitions() (out []string) {
 	for _, ix := range t.indexes {
-		out = append(out, indexBucket(t.table, ix.name))
+		out = append(out, ix.bucket)
 	}
 	return out
 }

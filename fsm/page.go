@@ -38,14 +38,42 @@ func edit(fn func() error) error {
 	return fn()
 }
 
+// openTable is a table that a view has used. bbolt would search for its bucket at each read, and allocate a cursor and its stack.
+type openTable struct {
+	name   string
+	bucket *bbolt.Bucket
+	cursor *bbolt.Cursor // for lookups; nil before the first one
+}
+
 // table returns the bucket of a table, or nil when nothing was ever written to the table.
 func (v *View) table(name string) *bbolt.Bucket {
+	for i := range v.opened {
+		if v.opened[i].name == name {
+			return v.opened[i].bucket
+		}
+	}
 	defer unreadable()
 	bucket := v.tx.Bucket([]byte(name))
 	if since, known := v.tables.Load(name); bucket == nil && known && since.(uint64) <= v.index {
 		panic(corruptState{fmt.Errorf("table %s is lost", name)})
 	}
+	if bucket != nil || !v.tx.Writable() {
+		v.opened = append(v.opened, openTable{name: name, bucket: bucket})
+	}
 	return bucket
+}
+
+// cursor returns a cursor of a bucket that is valid until the next call.
+func (v *View) cursor(bucket *bbolt.Bucket) *bbolt.Cursor {
+	for i := range v.opened {
+		if t := &v.opened[i]; t.bucket == bucket {
+			if t.cursor == nil {
+				t.cursor = bucket.Cursor()
+			}
+			return t.cursor
+		}
+	}
+	return bucket.Cursor()
 }
 
 // pages is a cursor over one table that checks the records it passes.
@@ -57,34 +85,44 @@ type pages struct {
 
 // lookup returns the value under key, or nil when there is none.
 func (v *View) lookup(bucket *bbolt.Bucket, table string, key []byte) []byte {
-	k, value := pages{bucket.Cursor(), v, table}.seek(key)
+	k, value := pages{v.cursor(bucket), v, table}.find(key)
 	if k == nil || !bytes.Equal(k, key) {
 		return nil
 	}
 	return value
 }
 
-// seek moves to the first record at or after key. If the record has another key, seek checks that it and its
-// predecessor are whole and adjacent, so that no record between them is missing.
+// seek is like find, and leaves the cursor at the record.
 func (p pages) seek(key []byte) (k, v []byte) {
+	defer unreadable()
+	if k, v = p.find(key); k != nil && !bytes.Equal(k, key) {
+		p.Seek(key)
+	}
+	return k, v
+}
+
+// find returns the first record at or after key. If the record has another key, find checks that it and its
+// predecessor are whole and adjacent, so that no record between them is missing. The cursor is then at a neighbour.
+func (p pages) find(key []byte) (k, v []byte) {
 	defer unreadable()
 	k, v = p.Seek(key)
 	if k != nil && bytes.Equal(k, key) && v != nil { // a damaged record that is marked as a bucket has a nil value
 		return k, v
 	}
 	p.whole(k, v)
-	beside := pages{p.Bucket().Cursor(), p.view, p.table} // a second cursor, because this one must not move
-	if k != nil {
-		beside.Seek(key)
-		next, _ := beside.Next()
+	var before, value []byte
+	if k == nil {
+		before, value = p.last()
+	} else {
+		before, value = p.before(k)
+		if before == nil {
+			p.Seek(key)
+		} else if at, _ := p.Next(); !bytes.Equal(at, k) { // a step is cheaper than a search
+			p.Seek(key)
+		}
+		next, _ := p.Next()
 		p.inOrder(key, k)
 		p.inOrder(k, next)
-	}
-	var before, value []byte
-	if at, _ := beside.Seek(key); at == nil {
-		before, value = beside.last()
-	} else {
-		before, value = beside.before(at)
 	}
 	p.whole(before, value)
 	p.inOrder(before, key)

@@ -30,8 +30,9 @@ type plainTable struct {
 }
 
 type plainIndex struct {
-	name IndexName
-	of   func(any) []string
+	name   IndexName
+	bucket string
+	of     func(any) []string
 }
 
 // plainTables has the plain tables by name. Each is made when it is first needed.
@@ -45,7 +46,7 @@ func (t *Table[K, V]) plain() *plainTable {
 	}
 	p := &plainTable{table: t.Name, of: reflect.TypeFor[V](), is: t.Is, blank: func() any { return new(V) }}
 	for _, ix := range t.Indexes {
-		p.indexes = append(p.indexes, plainIndex{ix.Name, func(x any) []string { return ix.Of(x.(*V)) }})
+		p.indexes = append(p.indexes, plainIndex{ix.Name, indexBucket(t.Name, ix.Name), func(x any) []string { return ix.Of(x.(*V)) }})
 	}
 	if t.Watch != nil {
 		p.watch = func(w *Writer, key string, old, now any) {
@@ -82,11 +83,12 @@ func (v *View) get(table, key string, val any) bool {
 	if bucket == nil {
 		return false
 	}
-	raw := v.lookup(bucket, table, []byte(key))
+	k := []byte(key)
+	raw := v.lookup(bucket, table, k)
 	if raw == nil {
 		return false
 	}
-	decode(table, raw, []byte(key), val)
+	decode(table, raw, k, val)
 	return true
 }
 
@@ -119,12 +121,12 @@ func (t *plainTable) put(w *Writer, key string, val any) {
 	if err != nil {
 		panic(corruptState{fmt.Errorf("encode %s/%q: %w", t.table, key, err)})
 	}
-	bucket := w.makeTable(t.table)
-	have := w.lookup(bucket, t.table, []byte(key))
+	bucket, k := w.makeTable(t.table), []byte(key)
+	have := w.lookup(bucket, t.table, k)
 	old := t.before(have, key)
 	w.header.remove(have)
-	raw = sealValue(t.table, []byte(key), raw)
-	if err := edit(func() error { return bucket.Put([]byte(key), raw) }); err != nil {
+	raw = sealValue(t.table, k, raw)
+	if err := edit(func() error { return bucket.Put(k, raw) }); err != nil {
 		panic(corruptState{fmt.Errorf("put %s/%q: %w", t.table, key, err)})
 	}
 	w.header.add(raw)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"unsafe"
 
 	"go.etcd.io/bbolt"
 )
@@ -143,8 +144,12 @@ func recordCRC(table string, key, body []byte) uint32 {
 	var lengths [8]byte
 	binary.BigEndian.PutUint32(lengths[:], uint32(len(table)))
 	binary.BigEndian.PutUint32(lengths[4:], uint32(len(key)))
-	sum := crc32.Update(0, castagnoli, lengths[:])
-	sum = crc32.Update(sum, castagnoli, []byte(table))
+	// What crc32.Update gets is put on the heap. So the lengths are added here, and the table's name is not copied.
+	sum := ^uint32(0)
+	for _, b := range lengths {
+		sum = castagnoli[byte(sum)^b] ^ sum>>8
+	}
+	sum = crc32.Update(^sum, castagnoli, unsafe.Slice(unsafe.StringData(table), len(table)))
 	sum = crc32.Update(sum, castagnoli, key)
 	return crc32.Update(sum, castagnoli, body)
 }

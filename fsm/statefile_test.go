@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"errors"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"slices"
@@ -138,4 +139,11 @@ func FuzzCheckStateFile(f *testing.F) {
 			t.Error(err)
 		}
 	})
+}
+
+func TestTheChecksumOfARecordIsThatOfItsPartsInARow(t *testing.T) {
+	want := crc32.Checksum([]byte("\x00\x00\x00\x05\x00\x00\x00\x03tablekeybody"), castagnoli)
+	if got := recordCRC("table", []byte("key"), []byte("body")); got != want {
+		t.Errorf("%08x, want %08x", got, want)
+	}
 }

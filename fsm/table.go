@@ -8,13 +8,14 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// View is a consistent read of one Raft group's state. It is valid only inside the function that receives it.
+// View is a consistent read of one Raft group's state. It is valid only inside the function that receives it, and for one goroutine at a time.
 type View struct {
 	tx     *bbolt.Tx
 	index  uint64
 	tables *sync.Map  // see stateDB
 	log    *changeLog // nil: there is none
 	time   int64      // Unix ms when the leader appended the command to its log; 0 when unknown, and for views of no command
+	opened []openTable
 }
 
 // Index returns the index of the last log entry that the view contains.

@@ -67,6 +67,7 @@ var indexedTables = []*plainTable{
 	InternetGateways.plain(),
 	LaunchTemplates.plain(),
 	LoadBalancers.plain(),
+	Members.plain(),
 	NATGateways.plain(),
 	NetworkACLs.plain(),
 	Parameters.plain(),

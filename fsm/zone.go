@@ -2,20 +2,19 @@ package fsm
 
 import (
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 )
 
+// zoneMark begins the values of the index ByZone, because an index leaves out empty ones.
+const zoneMark = ":"
+
 // Zones returns the availability zones that have members, in order.
 func Zones(v *View) []string {
 	var out []string
-	for _, m := range Members.Scan(v, "") {
-		if !slices.Contains(out, m.Zone) {
-			out = append(out, m.Zone)
-		}
+	for value := range Members.Values(v, ByZone) {
+		out = append(out, strings.TrimPrefix(value, zoneMark))
 	}
-	slices.Sort(out)
 	return out
 }
 
