@@ -251,7 +251,7 @@ func (s *Service) newBuilder(owner fsm.AccountID, description string, size int64
 		return nil, err
 	}
 	x.Size, x.Type, x.Builder = size, blockdevice.DefaultType, fsm.SnapshotID(id)
-	if err := s.placeVolume(s.cfg.Nodes(), &x, here.ID); err != nil {
+	if err := s.placeVolume(keepersOf(s.cfg.Nodes()), &x, here.ID); err != nil {
 		return nil, err
 	}
 	if x.Owner = s.aliveOf(x.Replicas); slices.Contains(x.Replicas, here.ID) {

@@ -176,15 +176,21 @@ func (s *Service) addToPrimary(d *fsm.Draft, l *launch, cmd *fsm.LaunchInstances
 	n := &cmd.Interfaces[at]
 	n.Description = l.about
 	subnet, _ := fsm.Subnets.Get(d.View(), n.Subnet)
-	more, err := s.PickAddresses(d, subnet, l.extra.Secondary, l.extra.More, given(cmd, n.Subnet))
+	taken := func(needed bool) []string { // it goes through all interfaces of the launch, and most launches pick no more addresses
+		if !needed {
+			return nil
+		}
+		return given(cmd, n.Subnet)
+	}
+	more, err := s.PickAddresses(d, subnet, l.extra.Secondary, l.extra.More, taken(len(l.extra.Secondary)+l.extra.More > 0))
 	if err != nil {
 		return err
 	}
 	n.Secondary = more
-	if n.Prefixes, err = s.PickPrefixes(d, subnet, l.extra.Prefixes, l.extra.MorePrefixes, given(cmd, n.Subnet)); err != nil {
+	if n.Prefixes, err = s.PickPrefixes(d, subnet, l.extra.Prefixes, l.extra.MorePrefixes, taken(len(l.extra.Prefixes)+l.extra.MorePrefixes > 0)); err != nil {
 		return err
 	}
-	if err := s.GiveSix(d, n, l.extra.Six, given(cmd, n.Subnet)); err != nil {
+	if err := s.GiveSix(d, n, l.extra.Six, taken(subnet.Six != nil)); err != nil {
 		return err
 	}
 	return network.CheckDevices(i.Type, 1+len(l.more), 0, *n)

@@ -50,7 +50,7 @@ func TestCopiesOfALogLieOnItsNodeAndSpread(t *testing.T) {
 	nodes[5].Alive, nodes[4].Caps = false, []string{CapEC2}
 	count := map[fsm.NodeID]int{}
 	for i := range 300 {
-		got := logNodes(nodes, fsm.VolumeID(fmt.Sprintf("vol-%d", i)), "n-1", 3)
+		got, _ := logNodes(keepersOf(nodes), fsm.VolumeID(fmt.Sprintf("vol-%d", i)), "n-1", 3)
 		if len(got) != 3 || got[0] != "n-1" || slices.Contains(got, "n-4") || slices.Contains(got, "n-5") {
 			t.Fatalf("copies on %v", got)
 		}
@@ -62,7 +62,7 @@ func TestCopiesOfALogLieOnItsNodeAndSpread(t *testing.T) {
 			t.Errorf("%s has %d of 600 copies", id, count[id])
 		}
 	}
-	if got := logNodes(nodes, "vol-x", "n-1", 5); len(got) != 5 || got[4] != "n-5" {
+	if got, alive := logNodes(keepersOf(nodes), "vol-x", "n-1", 5); len(got) != 5 || alive != 4 || got[4] != "n-5" {
 		t.Errorf("a dead node is the last choice: %v", got)
 	}
 }
@@ -84,5 +84,19 @@ func TestTheInstancesOfOneRequestAreInOneZone(t *testing.T) {
 				t.Errorf("%d instances: one in zone %s, want all in %s", n, node.Zone, zone)
 			}
 		}
+	}
+}
+
+func TestTheRecordsOfALaunchLieSideBySide(t *testing.T) {
+	r := newRig(t)
+	first, all := map[string]bool{}, map[string]bool{}
+	for _, i := range describe(t, r, r.run(r.image(), "t3.nano", 3)...) {
+		for _, id := range []string{*i.InstanceId, *i.NetworkInterfaces[0].NetworkInterfaceId, *i.BlockDeviceMappings[0].Ebs.VolumeId} {
+			digits := id[len(id)-17:]
+			first[digits[:sharedDigits]], all[digits] = true, true
+		}
+	}
+	if len(first) != 1 || len(all) != 9 {
+		t.Errorf("the ids have the digits %v", all)
 	}
 }

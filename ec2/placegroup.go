@@ -120,8 +120,10 @@ func (c *company) better(a, b *room, want *demand) bool {
 			return there
 		}
 	}
-	if more := cmp.Compare(a.holds(want), b.holds(want)); c.Strategy == fsm.PlaceCluster && more != 0 {
-		return more > 0
+	if c.Strategy == fsm.PlaceCluster {
+		if more := cmp.Compare(a.holds(want), b.holds(want)); more != 0 {
+			return more > 0
+		}
 	}
 	return roomier(a, b)
 }

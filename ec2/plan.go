@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
@@ -90,7 +91,7 @@ func (s *Service) plan(v *fsm.View, l *launch) (*fsm.LaunchInstances, error) {
 			where.subnets[chosen[len(addresses)].Zone].ID)
 	}
 	return s.assemble(v, l, assembly{
-		image: image, key: key, profile: profile.ID, site: where, group: with.ID, volumes: volumes, nodes: chosen[:len(addresses)], addresses: addresses, metadata: metadata, members: s.cfg.Nodes(),
+		image: image, key: key, profile: profile.ID, site: where, group: with.ID, volumes: volumes, nodes: chosen[:len(addresses)], addresses: addresses, metadata: metadata, keepers: keepersOf(s.cfg.Nodes()),
 	})
 }
 
@@ -347,21 +348,22 @@ func fixedAddress(v *fsm.View, l *launch, subnet fsm.Subnet) ([]string, error) {
 
 // assembly is all that a launch's records are made of.
 type assembly struct {
-	image     fsm.Image
-	key       fsm.KeyPair
-	profile   fsm.EntityID
-	site      site
-	volumes   []blockdevice.Volume // of each instance
-	group     fsm.PlacementGroupID
-	nodes     []spot   // one for each instance
-	addresses []string // likewise
-	members   []NodeInfo
-	metadata  fsm.MetadataOptions
+	image       fsm.Image
+	key         fsm.KeyPair
+	profile     fsm.EntityID
+	site        site
+	volumes     []blockdevice.Volume // of each instance
+	group       fsm.PlacementGroupID
+	nodes       []spot   // one for each instance
+	addresses   []string // likewise
+	keepers     []keeper
+	reservation string
+	metadata    fsm.MetadataOptions
 }
 
 func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInstances, error) {
-	reservation, err := s.NewID("r")
-	if err != nil {
+	var err error
+	if a.reservation, err = s.NewID("r"); err != nil {
 		return nil, err
 	}
 	cmd := &fsm.LaunchInstances{Capacity: capacities(a.nodes)}
@@ -373,7 +375,7 @@ func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInsta
 		if err := s.addInstance(cmd, l, a, n); err != nil {
 			return nil, err
 		}
-		cmd.Instances[n].Reservation = reservation
+		cmd.Instances[n].Reservation = a.reservation
 	}
 	if err := s.addInterfaces(v, l, cmd); err != nil {
 		return nil, err
@@ -387,12 +389,25 @@ func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInsta
 	return cmd, s.LendAtLaunch(v, cmd, l.public)
 }
 
+// sharedDigits is how many digits all new ids of a launch have in common.
+const sharedDigits = 3
+
+// beside returns a new id with the first digits of another one. The records of a launch then lie side by side in each table and in most
+// indexes, and the state machine rewrites a few pages for all of them instead of one for each. Ids of different launches are as unlikely to
+// collide as before.
+func beside(id, other string) string {
+	prefix, digits, _ := strings.Cut(id, "-")
+	_, first, _ := strings.Cut(other, "-")
+	return prefix + "-" + first[:sharedDigits] + digits[sharedDigits:]
+}
+
 // addInstance adds the nth instance with its interface and its volumes.
 func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n int) error {
 	id, err := s.NewID("i")
 	if err != nil {
 		return err
 	}
+	id = beside(id, a.reservation)
 	now, node := s.Now(), a.nodes[n]
 	nic, err := s.interfaceFor(a, fsm.InstanceID(id), now)
 	if err != nil {
@@ -430,7 +445,7 @@ func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n
 	}
 	tagged(cmd, l, types.ResourceTypeInstance, id)
 	for _, d := range a.volumes {
-		x, err := s.newVolumeOf(i, d, a.members)
+		x, err := s.newVolumeOf(i, d, a.keepers)
 		if err != nil {
 			return err
 		}
@@ -452,23 +467,24 @@ func (s *Service) interfaceFor(a assembly, i fsm.InstanceID, now int64) (n fsm.I
 	if err != nil {
 		return n, err
 	}
-	n = fsm.Interface{ID: fsm.InterfaceID(id), Instance: i, Created: now}
+	n = fsm.Interface{ID: fsm.InterfaceID(beside(id, a.reservation)), Instance: i, Created: now}
 	n.MAC, err = s.NewMAC()
 	return n, err
 }
 
 // newVolumeOf returns one of a new instance's volumes.
-func (s *Service) newVolumeOf(i fsm.Instance, d blockdevice.Volume, nodes []NodeInfo) (fsm.Volume, error) {
+func (s *Service) newVolumeOf(i fsm.Instance, d blockdevice.Volume, keepers []keeper) (fsm.Volume, error) {
 	x, err := s.newVolume(i.Account, i.Zone, nil)
 	if err != nil {
 		return x, err
 	}
-	x.Created = i.Created
+	id := beside(string(x.ID), string(i.ID))
+	x.ID, x.Lineage, x.Created = fsm.VolumeID(id), id, i.Created
 	x.Attachment = &fsm.Attachment{
 		Instance: i.ID, Device: d.Device, State: fsm.Attaching, Time: i.Created, DeleteOnTermination: d.DeleteOnTermination,
 	}
 	d.Fill(&x)
-	return x, s.placeVolume(nodes, &x, i.Node)
+	return x, s.placeVolume(keepers, &x, i.Node)
 }
 
 // tagged gives a new resource the tags that the request has for its type.

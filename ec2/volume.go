@@ -190,7 +190,7 @@ func (s *Service) newCreateVolume(v *fsm.View, c *principal.Caller, in *ec2.Crea
 	if x.Multi = aws.ToBool(in.MultiAttachEnabled); x.Multi && x.Type != "io1" && x.Type != "io2" {
 		return nil, base.Bad(base.CodeCombination, "The parameter MultiAttachEnabled is not supported for %s volumes. Use the type io2 or io1.", x.Type)
 	}
-	if err := s.placeVolume(s.cfg.Nodes(), &x, ""); err != nil {
+	if err := s.placeVolume(keepersOf(s.cfg.Nodes()), &x, ""); err != nil {
 		return nil, err
 	}
 	return &fsm.CreateVolume{Volume: x}, nil

@@ -80,22 +80,13 @@ func checkThroughput(x *fsm.Volume, given bool, t blockdevice.Type) error {
 const fewNodes = 3
 
 // placeVolume gives a new volume those of the nodes that keep copies of its log; first is one of them if it can.
-func (s *Service) placeVolume(nodes []NodeInfo, x *fsm.Volume, first fsm.NodeID) error {
+func (s *Service) placeVolume(keepers []keeper, x *fsm.Volume, first fsm.NodeID) error {
 	n := s.cfg.Replicas
 	if n == 0 {
 		n = fewNodes
 	}
-	x.Replicas = logNodes(nodes, x.ID, first, n)
-	alive := 0
-	for _, node := range nodes {
-		if node.Alive {
-			for _, r := range x.Replicas {
-				if r == node.ID {
-					alive++
-				}
-			}
-		}
-	}
+	var alive int
+	x.Replicas, alive = logNodes(keepers, x.ID, first, n)
 	if alive == 0 || 2*alive <= len(x.Replicas) {
 		return protocol.Errorf(500, "InsufficientVolumeCapacity",
 			"Too few of the cluster's nodes that keep volumes are reachable: %d of the %d that a volume needs. Try again; an operator sees more with hive status.",
