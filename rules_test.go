@@ -130,6 +130,8 @@ var rooms = []room{
 		"a service means operations: instances are launched and terminated by EC2, which is handed in"},
 	{"hive/dlm", "hive/iam/principal hive/fsm hive/awsd/protocol hive/awsd/operation hive/awsd/dlmapi hive/internal/cron hive/internal/tick", "github.com/aws/aws-sdk-go-v2/...",
 		"a service means operations: snapshots are taken and deleted by EC2, which is handed in"},
+	{"hive/rbin", "hive/iam/principal hive/fsm hive/awsd/protocol hive/awsd/operation hive/awsd/rbinapi", "github.com/aws/aws-sdk-go-v2/...",
+		"a service means operations: rules are records, and the state machine applies them"},
 	{"hive/elb", "hive/iam/principal hive/fsm hive/awsd/protocol hive/awsd/operation hive/awsd/elbapi hive/internal/tick hive/internal/order", "github.com/aws/aws-sdk-go-v2/...",
 		"a service means operations: the interfaces of load balancers are EC2's, which is handed in, and packets are the nodes' business"},
 	{"hive/kms", "hive/iam/policy hive/iam/principal hive/fsm hive/awsd/protocol hive/awsd/operation hive/awsd/kmsapi hive/internal/keystore hive/internal/tick", "github.com/aws/aws-sdk-go-v2/...",
@@ -362,7 +364,7 @@ func testForeign(name string) []string {
 func testRooms(name string) []string {
 	switch {
 	case name == "hive/iam/actions":
-		return []string{"hive/autoscaling", "hive/cloudwatch", "hive/dlm", "hive/ec2", "hive/elb", "hive/kms", "hive/route53", "hive/s3", "hive/ssm"} // that every operation which is answered has its row
+		return []string{"hive/autoscaling", "hive/cloudwatch", "hive/dlm", "hive/ec2", "hive/elb", "hive/kms", "hive/rbin", "hive/route53", "hive/s3", "hive/ssm"} // that every operation which is answered has its row
 	case name == "hive/dlm", name == "hive/elb":
 		return []string{"hive/ec2"} // policies that really take snapshots, load balancers whose interfaces are real
 	case name == "hive/autoscaling":

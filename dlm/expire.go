@@ -78,7 +78,7 @@ func (e *errand) managed(v *fsm.View) map[fsm.VolumeID]bool {
 func (e *errand) expired(v *fsm.View) (out []fsm.Snapshot) {
 	managed, count := e.managed(v), int(aws.ToInt32(e.schedule.RetainRule.Count))
 	for id, all := range e.taken(v) {
-		if !managed[id] && (count > 0 || fsm.Volumes.Has(v, id)) {
+		if !managed[id] && (count > 0 || fsm.ResourceExists(v, e.Account, string(id))) {
 			continue
 		}
 		good := 0 // newer ones

@@ -31,12 +31,12 @@ func (m *Manager) Lacking(ctx context.Context, lost map[fsm.BlobID]bool) ([]Lack
 	err := m.cfg.Control.View(func(v *fsm.View) error {
 		for id, x := range fsm.Volumes.Scan(v, "") {
 			if x.Map.Root != nil {
-				all = append(all, mapped{Lacking{ID: string(id), Account: x.Account}, *x.Map.Root})
+				all = append(all, mapped{Lacking{ID: string(id), Account: x.Holder()}, *x.Map.Root})
 			}
 		}
 		for id, x := range fsm.Snapshots.Scan(v, "") {
 			if x.Map.Root != nil {
-				all = append(all, mapped{Lacking{ID: string(id), Account: x.Account}, *x.Map.Root})
+				all = append(all, mapped{Lacking{ID: string(id), Account: x.Holder()}, *x.Map.Root})
 			}
 		}
 		return nil

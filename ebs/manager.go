@@ -260,7 +260,7 @@ func (m *Manager) acquire(ctx context.Context, id fsm.VolumeID, generation uint6
 		ok, err := isPending(m.cfg.Control, s)
 		return ok || err != nil // if the state cannot be read, completing the snapshot will find out
 	}
-	key, err := m.openKey(x.Account, x.Lineage, x.Key)
+	key, err := m.openKey(x.Holder(), x.Lineage, x.Key)
 	if err != nil {
 		return nil, fmt.Errorf("volume %s: %w", id, err)
 	}

@@ -189,7 +189,7 @@ func (m *Manager) ReadSnapshot(ctx context.Context, id fsm.SnapshotID, p []byte,
 	if err != nil {
 		return err
 	}
-	key, err := m.openKey(s.Account, s.Lineage, s.Key)
+	key, err := m.openKey(s.Holder(), s.Lineage, s.Key)
 	if err != nil {
 		return fmt.Errorf("snapshot %s: %w", id, err)
 	}

@@ -185,7 +185,7 @@ func keyRefusal(err error) error {
 // repeated answers a client token that was used: with the same snapshot, or that it does not fit.
 func repeated(v *fsm.View, once *fsm.ClientToken, used fsm.ClientToken, x *fsm.Snapshot) error {
 	var ok bool
-	if *x, ok = fsm.Snapshots.Get(v, fsm.SnapshotID(used.IDs[0])); !ok || !used.Same(once.Hash) {
+	if *x, ok = fsm.Snapshots.Get(v, fsm.SnapshotID(used.IDs[0])); !ok || x.RecycledBy != "" || !used.Same(once.Hash) {
 		return protocol.Errorf(http.StatusConflict, "ConflictException", "The client token '%s' was used for another request.", once.Token)
 	}
 	return nil

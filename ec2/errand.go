@@ -35,7 +35,7 @@ func madeFor(v *fsm.View, token *fsm.ClientToken) (*fsm.ClientToken, []snapshotR
 		}
 		var rows []snapshotRow
 		for _, id := range used.IDs {
-			if x, ok := fsm.Snapshots.Get(v, fsm.SnapshotID(id)); ok {
+			if x, ok := fsm.Snapshots.Get(v, fsm.SnapshotID(id)); ok && x.RecycledBy == "" {
 				rows = append(rows, snapshotRow{x, fsm.TagsOf(v, id)})
 			}
 		}

@@ -38,6 +38,7 @@ var kinds = []kindOfResource{
 	egressGateways,
 	accountSettings,
 	exportsOfImages,
+	recycledResources,
 }
 
 // takesNothing tells whether an operation takes nothing that a description has.

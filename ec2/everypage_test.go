@@ -42,7 +42,7 @@ func rowID(t *testing.T, row reflect.Value) string {
 	if row.Kind() == reflect.String { // a name of a row that the answer describes too
 		return "name " + row.String()
 	}
-	for _, name := range []string{row.Type().Name() + "Id", "PrefixListId", "ResourceId", "Cidr", "ServiceName", "ImportTaskId", "AllocationId", "AssociationId", "ReservationId", "NetworkInterfaceId", "InstanceId", "SnapshotId", "VolumeId", "GroupId", "InstanceType"} {
+	for _, name := range []string{row.Type().Name() + "Id", "PrefixListId", "ResourceId", "Cidr", "ServiceName", "ImportTaskId", "AllocationId", "AssociationId", "ReservationId", "NetworkInterfaceId", "InstanceId", "SnapshotId", "VolumeId", "GroupId", "InstanceType", "ImageId"} {
 		f := row.FieldByName(name)
 		if f.IsValid() && f.Kind() == reflect.String {
 			return f.String()

@@ -301,7 +301,7 @@ func (s *Service) DeregisterImage(ctx context.Context, c *principal.Caller, in *
 		if err := s.errProtected(v, image); err != nil {
 			return nil, err
 		}
-		return &fsm.DeregisterImage{ID: image.ID, Account: base.Account(c)}, operation.DryRun(in.DryRun)
+		return &fsm.DeregisterImage{ID: image.ID, Account: base.Account(c), Recycle: s.recycleTime(v, c, id)}, operation.DryRun(in.DryRun)
 	})
 	if err != nil {
 		return nil, err

@@ -33,6 +33,7 @@ func (s *Service) Run(ctx context.Context) error {
 	duties := []duty{
 		{do: s.GiveNetworks, tables: []fsm.AnyTable{fsm.AccountTable, fsm.Subnets, fsm.Members}},
 		{do: s.prune},
+		{do: s.expireRecycled},
 		{do: s.tendReservations, tables: []fsm.AnyTable{fsm.HostLeases, fsm.Members}},
 		{do: s.recode, tables: []fsm.AnyTable{fsm.Snapshots}},
 		{do: func(ctx context.Context) error { return s.giveUpBuilders(ctx, builders) }, forget: func() { clear(builders) }},

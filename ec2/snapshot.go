@@ -167,7 +167,7 @@ func (s *Service) decideContent(ctx context.Context, x fsm.Snapshot) error {
 func (s *Service) snapshotNow(ctx context.Context, id fsm.SnapshotID) (x fsm.Snapshot, err error) {
 	err = s.Steps.Read(ctx, func(v *fsm.View) error {
 		var ok bool
-		if x, ok = fsm.Snapshots.Get(v, id); !ok {
+		if x, ok = fsm.Snapshots.Get(v, id); !ok || x.RecycledBy != "" {
 			return base.NotFound(string(id))
 		}
 		return nil
@@ -276,7 +276,7 @@ func (s *Service) DeleteSnapshot(ctx context.Context, c *principal.Caller, in *e
 		if x.Locked(s.Now()) {
 			return nil, base.Bad("OperationNotPermitted", "Snapshot %s is locked and cannot be deleted.", id)
 		}
-		cmd := &fsm.DeleteSnapshot{ID: x.ID, Account: x.Account}
+		cmd := &fsm.DeleteSnapshot{ID: x.ID, Account: x.Account, Recycle: s.recycleTime(v, c, id)}
 		if x.Lock != nil {
 			cmd.Now = s.Now()
 		}

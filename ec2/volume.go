@@ -265,7 +265,7 @@ func (s *Service) DeleteVolume(ctx context.Context, c *principal.Caller, in *ec2
 				return nil, base.Bad("VolumeInUse", "Volume %s is being copied into %s: try again when that snapshot is completed", id, snap.ID)
 			}
 		}
-		return &fsm.DeleteVolume{ID: x.ID, Account: base.Account(c)}, operation.DryRun(in.DryRun)
+		return &fsm.DeleteVolume{ID: x.ID, Account: base.Account(c), Recycle: s.recycleTime(v, c, id)}, operation.DryRun(in.DryRun)
 	}, fsm.ErrInUse)
 	if err != nil {
 		return nil, err

@@ -215,6 +215,7 @@ func (c *EraseAccount) Record(w *Writer) {
 		VariablesOf.Delete(w, id)
 		Recoveries.Delete(w, id)
 	}
+	emptyRecycleBin(w, c.ID)
 	for _, t := range resources {
 		t.erase(w, c.ID)
 	}

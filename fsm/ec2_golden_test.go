@@ -35,6 +35,7 @@ var added = map[string][]string{
 	"ModifyInstance":  {"GPUs"},
 	"MetadataOptions": {"Six"},
 	"RegisterImage":   {"Copy"},
+	"DeregisterImage": {"Recycle"},
 	"BlockMapping":    {"Encrypted"},
 	"ImportTask":      {"More"},
 	"Image":           {"Deprecated", "Disabled", "Protection", "ProtectedUntil", "CopyOf", "TPM", "Variables"},
@@ -50,9 +51,10 @@ var added = map[string][]string{
 	"DetachVolume": {"Instance"},
 	"ModifyVolume": {"Multi"},
 
-	"Volume":         {"Modification", "AutoEnableIO", "Key", "Move", "Moves", "Fast", "Multi", "Others", "Shares"},
-	"Snapshot":       {"Key", "Public", "Users", "Lock", "Recoded", "Set", "Fast"},
-	"DeleteSnapshot": {"Now"},
+	"Volume":         {"Modification", "AutoEnableIO", "Key", "Move", "Moves", "Fast", "Multi", "Others", "Shares", "RecycledBy"},
+	"Snapshot":       {"Key", "Public", "Users", "Lock", "Recoded", "Set", "Fast", "RecycledBy"},
+	"DeleteSnapshot": {"Now", "Recycle"},
+	"DeleteVolume":   {"Recycle"},
 	"Cluster":        {"Level", "Era"},
 	"Member":         {"Drained", "Instances"},
 

@@ -30,6 +30,7 @@ var goldenExamples = slices.Concat(
 	accountGolden,
 	eventGolden,
 	notifyGolden,
+	recycleGolden,
 )
 
 func goldenPath(k Kind) string { return filepath.Join("testdata", "golden", fmt.Sprintf("%d.hex", k)) }

@@ -214,6 +214,7 @@ func (c *RegisterImage) Record(w *Writer) {
 type DeregisterImage struct {
 	ID      ImageID   `cbor:"1,keyasint"`
 	Account AccountID `cbor:"2,keyasint"`
+	Recycle int64     `cbor:"3,keyasint,omitempty"` // Unix ms from which retention rules keep it; 0: they do not apply
 }
 
 // Check refuses an image that the account does not have (ErrNotFound).
@@ -226,6 +227,7 @@ func (c *DeregisterImage) Check(v *View) error {
 
 func (c *DeregisterImage) Record(w *Writer) {
 	i, _ := Images.Get(&w.View, c.ID)
+	recycleImage(w, i, c.Recycle)
 	Images.Delete(w, c.ID)
 	giveUpName(w, i)
 	resourceTags.Delete(w, string(c.ID))

@@ -158,7 +158,7 @@ func (c *TerminateInstance) Record(w *Writer) {
 func end(w *Writer, i Instance) {
 	for _, x := range VolumesOf(&w.View, i.ID) {
 		if x.Attachment.DeleteOnTermination && len(x.Others) == 0 { // of several instances, the last one decides
-			dropVolume(w, x)
+			discardVolume(w, x, i.Changed)
 		} else {
 			unattach(w, x)
 		}

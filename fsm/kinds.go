@@ -15,7 +15,7 @@ import (
 //	400-449   networks
 //	450-499   instances
 //	500-549   volumes
-//	550-599   images, keys, tags, client tokens, decisions
+//	550-599   images, keys, tags, client tokens, the recycle bin, decisions
 //	1000-1099 objects (index groups, as those below)
 //	1100-1149 shards owed and garbage
 //	1150-1199 chunks of volumes
@@ -41,6 +41,7 @@ var kinds = kindTable(slices.Concat(
 	volumeKinds, volumeChangeKinds, volumeLogKinds,
 	imageKinds,
 	tagKinds,
+	recycleKinds,
 	decisionKinds,
 	chunkKinds,
 	auditKinds,

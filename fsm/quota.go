@@ -187,6 +187,9 @@ func holds(v *View, account AccountID, entities bool) []string {
 	for _, t := range resources {
 		given[t.resource().Quota] = t.given(v, account)
 	}
+	for _, x := range RecycleBin.By(v, ByAccount, string(account)) { // the account has deleted them
+		given[x.quota()]++
+	}
 	for key, u := range usages.Scan(v, Key(string(account), "")) {
 		_, name, _ := strings.Cut(key, "\x00")
 		if !entities && slices.Contains(entityQuotas, name) {

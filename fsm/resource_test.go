@@ -49,6 +49,7 @@ func oneOfEach(w *Writer, account AccountID) {
 	CapacityReservations.Put(w, "cr-1", CapacityReservation{ID: "cr-1", Account: account, State: ReservationActive, Free: []HeldRoom{{Node: "n-a", Count: 1}}})
 	FlowLogs.Put(w, "fl-1", FlowLog{ID: "fl-1", Account: account, Resource: "vpc-1"})
 	SnapshotPolicies.Put(w, "policy-1", SnapshotPolicy{ID: "policy-1", Account: account})
+	RetentionRules.Put(w, "rbin-1", RetentionRule{ID: "rbin-1", Account: account})
 	BatchJobs.Put(w, "job-1", BatchJob{ID: "job-1", Account: account, State: JobNew})
 	JobReports.Put(w, JobReportKey("job-1", 0), JobReport{Key: string(account)})
 	Buckets.Put(w, "bucket", Bucket{Owner: account})

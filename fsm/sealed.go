@@ -118,10 +118,10 @@ var sealedTables = []sealedTable{
 var dataKeyTables = map[Class][]sealedTable{
 	Control: {
 		sealedIn(&Volumes, func(x *Volume) []SealedValue {
-			return []SealedValue{{Value: &x.Key, Context: VolumeKeyUse(x.Lineage), Account: x.Account}}
+			return []SealedValue{{Value: &x.Key, Context: VolumeKeyUse(x.Lineage), Account: x.Holder()}}
 		}),
 		sealedIn(&Snapshots, func(x *Snapshot) []SealedValue {
-			return []SealedValue{{Value: &x.Key, Context: VolumeKeyUse(x.Lineage), Account: x.Account}}
+			return []SealedValue{{Value: &x.Key, Context: VolumeKeyUse(x.Lineage), Account: x.Holder()}}
 		}),
 	},
 	Index: {

@@ -69,6 +69,8 @@ type Volume struct {
 	Multi  bool         `cbor:"40,keyasint,omitempty"` // several instances may have it; see multiattach.go
 	Others []Attachment `cbor:"41,keyasint,omitempty"` // the attachments besides Attachment, in no order
 	Shares uint64       `cbor:"42,keyasint,omitempty"` // counts the generations of its attachments
+
+	RecycledBy AccountID `cbor:"30,keyasint,omitempty"` // set instead of Account while it is in that account's recycle bin
 }
 
 // From makes a new volume one of a snapshot.
@@ -161,7 +163,7 @@ func checkNewVolume(v *View, x Volume) error {
 	}
 	s, ok := Snapshots.Get(v, x.Snapshot)
 	switch {
-	case !ok:
+	case !ok || s.RecycledBy != "":
 		return RefuseID(ErrNotFound, x.Snapshot)
 	case s.State != SnapshotCompleted:
 		return RefuseID(ErrConflict, x.Snapshot)
@@ -223,10 +225,11 @@ func (c *CreateVolume) Record(w *Writer) {
 	c.Once.put(w)
 }
 
-// DeleteVolume removes a volume. Its chunks and logs become garbage.
+// DeleteVolume removes a volume. Its chunks and logs become garbage, unless a retention rule keeps it.
 type DeleteVolume struct {
 	ID      VolumeID  `cbor:"1,keyasint"`
 	Account AccountID `cbor:"2,keyasint"`
+	Recycle int64     `cbor:"3,keyasint,omitempty"` // Unix ms from which retention rules keep it; 0: they do not apply
 }
 
 // Check refuses a volume that the account does not have (ErrNotFound) and one that is attached (ErrInUse).
@@ -248,7 +251,7 @@ func (c *DeleteVolume) Check(v *View) error {
 
 func (c *DeleteVolume) Record(w *Writer) {
 	x, _ := Volumes.Get(&w.View, c.ID)
-	dropVolume(w, x)
+	discardVolume(w, x, c.Recycle)
 }
 
 // CheckpointVolume replaces a volume's map by one that contains more of its log. With Release, the owner has closed the

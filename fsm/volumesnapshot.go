@@ -37,6 +37,8 @@ type Snapshot struct {
 	Set SnapshotID `cbor:"19,keyasint,omitempty"`
 	// Fast are the zones in which accounts have asked for fast restores.
 	Fast []FastRestore `cbor:"20,keyasint,omitempty"`
+	// RecycledBy is set instead of Account while the snapshot is in that account's recycle bin.
+	RecycledBy AccountID `cbor:"21,keyasint,omitempty"`
 }
 
 // FastRestore says that an account has asked for volumes of a snapshot to be fast from the first read on. They always are; it is kept to be told.
@@ -170,6 +172,7 @@ type DeleteSnapshot struct {
 	ID      SnapshotID `cbor:"1,keyasint"`
 	Account AccountID  `cbor:"2,keyasint"`
 	Now     int64      `cbor:"3,keyasint,omitempty"` // Unix ms; only for a snapshot whose lock has expired
+	Recycle int64      `cbor:"4,keyasint,omitempty"` // Unix ms from which retention rules keep it; 0: they do not apply
 }
 
 // Check refuses a snapshot that the account does not have (ErrNotFound), one that is locked (ErrConflict), and one that
@@ -193,6 +196,5 @@ func (c *DeleteSnapshot) Record(w *Writer) {
 	if x, ok := Volumes.Get(&w.View, s.Volume); ok && x.Builder == c.ID {
 		dropVolume(w, x)
 	}
-	Snapshots.Delete(w, c.ID)
-	resourceTags.Delete(w, string(c.ID))
+	discardSnapshot(w, s, c.Recycle)
 }

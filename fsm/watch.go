@@ -78,7 +78,7 @@ func checkVolumeQuotas(v *View, volumes ...Volume) error {
 
 func watchVolume(w *Writer, id VolumeID, old, now *Volume) {
 	x := either(old, now)
-	if x.Builder != "" {
+	if x.Builder != "" || x.RecycledBy != "" {
 		return // a hidden volume has no events
 	}
 	var before, after int64
@@ -139,6 +139,8 @@ func watchSnapshot(w *Writer, id SnapshotID, old, now *Snapshot) {
 		event = "copySnapshot"
 	}
 	switch {
+	case s.RecycledBy != "":
+		return // its deletion has been told
 	case now == nil:
 		event, result = "deleteSnapshot", "succeeded"
 	case now.State == SnapshotPending || old != nil && old.State == now.State:

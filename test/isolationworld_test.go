@@ -32,6 +32,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+	"github.com/aws/aws-sdk-go-v2/service/rbin"
 	"github.com/aws/aws-sdk-go-v2/service/resourcegroupstaggingapi"
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -68,6 +69,7 @@ func sdkClients(n *rig.Node, k key) map[string]any {
 		"ssm":                  ssm.New(ssm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"cloudwatch":           cloudwatch.New(cloudwatch.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"dlm":                  dlm.New(dlm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
+		"rbin":                 rbin.New(rbin.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"autoscaling":          autoscaling.New(autoscaling.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"elasticloadbalancing": elasticloadbalancingv2.New(elasticloadbalancingv2.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"tagging": resourcegroupstaggingapi.New(resourcegroupstaggingapi.Options{
@@ -351,6 +353,8 @@ var computeSteps = []step{
 	{"ec2", "DescribeIamInstanceProfileAssociations", `{}`, "Association=IamInstanceProfileAssociations.0.AssociationId"},
 }
 
+const oneDay = `"RetentionPeriod":{"RetentionPeriodValue":1,"RetentionPeriodUnit":"DAYS"}`
+
 // templateSteps create launch templates and parameters.
 var templateSteps = []step{
 	{"ec2", "CreateLaunchTemplate", `{"LaunchTemplateName":"$TemplateName","LaunchTemplateData":{"ImageId":"$Image","InstanceType":"t2.nano"}}`, "Template=LaunchTemplate.LaunchTemplateId"},
@@ -370,6 +374,16 @@ var templateSteps = []step{
 	{"autoscaling", "PutScalingPolicy", `{"AutoScalingGroupName":"$ScalingGroup","PolicyName":"policy","AdjustmentType":"ChangeInCapacity","ScalingAdjustment":1}`, "ScalingPolicy=PolicyARN"},
 	{"dlm", "CreateLifecyclePolicy", `{"Description":"backup","State":"DISABLED","ExecutionRoleArn":"$RoleArn","PolicyDetails":{"ResourceTypes":["VOLUME"],"TargetTags":[{"Key":"k","Value":"v"}],"Schedules":[{"Name":"s","CreateRule":{"Interval":24},"RetainRule":{"Count":1}}]}}`, "Lifecycle=PolicyId"},
 	{"dlm", "GetLifecyclePolicy", `{"PolicyId":"$Lifecycle"}`, "LifecycleArn=Policy.PolicyArn"},
+	{"rbin", "CreateRule", `{"ResourceType":"EBS_VOLUME",` + oneDay + `,"ResourceTags":[{"ResourceTagKey":"bin"}]}`, ""},
+	{"rbin", "CreateRule", `{"ResourceType":"EBS_SNAPSHOT",` + oneDay + `,"ResourceTags":[{"ResourceTagKey":"bin"}]}`, ""},
+	{"rbin", "CreateRule", `{"ResourceType":"EC2_IMAGE",` + oneDay + `}`, "Retention=Identifier RetentionArn=RuleArn"},
+	{"ec2", "CreateVolume", `{"AvailabilityZone":"$zone","Size":1}`, "BinVolume=VolumeId"},
+	{"ec2", "CreateSnapshot", `{"VolumeId":"$BinVolume"}`, "BinSnapshot=SnapshotId"},
+	{"ec2", "RegisterImage", `{"Name":"retained","RootDeviceName":"/dev/sda1","VirtualizationType":"hvm","Architecture":"x86_64","BlockDeviceMappings":[{"DeviceName":"/dev/sda1","Ebs":{"SnapshotId":"$Snapshot"}}]}`, "BinImage=ImageId"},
+	{"ec2", "CreateTags", `{"Resources":["$BinVolume","$BinSnapshot"],"Tags":[{"Key":"bin","Value":"v"}]}`, ""},
+	{"ec2", "DeregisterImage", `{"ImageId":"$BinImage"}`, ""},
+	{"ec2", "DeleteSnapshot", `{"SnapshotId":"$BinSnapshot"}`, ""},
+	{"ec2", "DeleteVolume", `{"VolumeId":"$BinVolume"}`, ""},
 	{"elasticloadbalancing", "CreateLoadBalancer", `{"Name":"$Balancer","Type":"network","Scheme":"internal","Subnets":["$Subnet"],"SecurityGroups":["$Security"]}`, "BalancerArn=LoadBalancers.0.LoadBalancerArn"},
 	{"elasticloadbalancing", "CreateTargetGroup", `{"Name":"$Targets","Protocol":"TCP","Port":80,"VpcId":"$Vpc"}`, "TargetsArn=TargetGroups.0.TargetGroupArn"},
 	{"elasticloadbalancing", "CreateListener", `{"LoadBalancerArn":"$BalancerArn","Protocol":"TCP","Port":80,"DefaultActions":[{"Type":"forward","TargetGroupArn":"$TargetsArn"}]}`, "ListenerArn=Listeners.0.ListenerArn"},

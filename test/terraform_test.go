@@ -46,6 +46,14 @@ func TestTerraformLifecyclePolicies(t *testing.T) {
 	terraformed(t, append(k.env(), "AWS_ENDPOINT_URL="+c.Nodes[1].Endpoint()), "lifecycle.tf", "keep=14", "keep=7")
 }
 
+// TestTerraformRetentionRules has it do the same with rules of the recycle bin.
+func TestTerraformRetentionRules(t *testing.T) {
+	needTerraform(t)
+	c := form(t, 3)
+	_, k := tenant(t, c.Nodes[0], "terraform")
+	terraformed(t, append(k.env(), "AWS_ENDPOINT_URL="+c.Nodes[1].Endpoint()), "recyclebin.tf", "days=14", "days=7")
+}
+
 func needTerraform(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("terraform"); err != nil {

@@ -37,6 +37,7 @@ var rooms = []struct {
 	{"kms", []string{"kms"}},
 	{"autoscaling", []string{"autoscaling"}},
 	{"dlm", []string{"dlm"}},
+	{"rbin", []string{"rbin"}},
 	{"elb", []string{"elasticloadbalancing"}},
 	{"awsd", nil}, // speaks for every service
 }

@@ -665,9 +665,9 @@ var answered = [...]protocol.Types{
 	{In: (*ec2.ImportKeyPairInput)(nil), Out: (*ec2.ImportKeyPairOutput)(nil)},
 	{In: (*ec2.ImportSnapshotInput)(nil), Out: (*ec2.ImportSnapshotOutput)(nil)},
 	{},
-	{},
-	{},
-	{},
+	{In: (*ec2.ListImagesInRecycleBinInput)(nil), Out: (*ec2.ListImagesInRecycleBinOutput)(nil)},
+	{In: (*ec2.ListSnapshotsInRecycleBinInput)(nil), Out: (*ec2.ListSnapshotsInRecycleBinOutput)(nil)},
+	{In: (*ec2.ListVolumesInRecycleBinInput)(nil), Out: (*ec2.ListVolumesInRecycleBinOutput)(nil)},
 	{In: (*ec2.LockSnapshotInput)(nil), Out: (*ec2.LockSnapshotOutput)(nil)},
 	{},
 	{In: (*ec2.ModifyAddressAttributeInput)(nil), Out: (*ec2.ModifyAddressAttributeOutput)(nil)},
@@ -803,11 +803,11 @@ var answered = [...]protocol.Types{
 	{In: (*ec2.ResetNetworkInterfaceAttributeInput)(nil), Out: (*ec2.ResetNetworkInterfaceAttributeOutput)(nil)},
 	{In: (*ec2.ResetSnapshotAttributeInput)(nil), Out: (*ec2.ResetSnapshotAttributeOutput)(nil)},
 	{},
-	{},
+	{In: (*ec2.RestoreImageFromRecycleBinInput)(nil), Out: (*ec2.RestoreImageFromRecycleBinOutput)(nil)},
 	{In: (*ec2.RestoreManagedPrefixListVersionInput)(nil), Out: (*ec2.RestoreManagedPrefixListVersionOutput)(nil)},
+	{In: (*ec2.RestoreSnapshotFromRecycleBinInput)(nil), Out: (*ec2.RestoreSnapshotFromRecycleBinOutput)(nil)},
 	{},
-	{},
-	{},
+	{In: (*ec2.RestoreVolumeFromRecycleBinInput)(nil), Out: (*ec2.RestoreVolumeFromRecycleBinOutput)(nil)},
 	{},
 	{In: (*ec2.RevokeSecurityGroupEgressInput)(nil), Out: (*ec2.RevokeSecurityGroupEgressOutput)(nil)},
 	{In: (*ec2.RevokeSecurityGroupIngressInput)(nil), Out: (*ec2.RevokeSecurityGroupIngressOutput)(nil)},
@@ -2630,6 +2630,21 @@ func Bind(svc any) protocol.Handlers {
 		protocol.Bind(h, "ImportSnapshot", s.ImportSnapshot)
 	}
 	if s, ok := svc.(interface {
+		ListImagesInRecycleBin(context.Context, *principal.Caller, *ec2.ListImagesInRecycleBinInput) (*ec2.ListImagesInRecycleBinOutput, error)
+	}); ok {
+		protocol.Bind(h, "ListImagesInRecycleBin", s.ListImagesInRecycleBin)
+	}
+	if s, ok := svc.(interface {
+		ListSnapshotsInRecycleBin(context.Context, *principal.Caller, *ec2.ListSnapshotsInRecycleBinInput) (*ec2.ListSnapshotsInRecycleBinOutput, error)
+	}); ok {
+		protocol.Bind(h, "ListSnapshotsInRecycleBin", s.ListSnapshotsInRecycleBin)
+	}
+	if s, ok := svc.(interface {
+		ListVolumesInRecycleBin(context.Context, *principal.Caller, *ec2.ListVolumesInRecycleBinInput) (*ec2.ListVolumesInRecycleBinOutput, error)
+	}); ok {
+		protocol.Bind(h, "ListVolumesInRecycleBin", s.ListVolumesInRecycleBin)
+	}
+	if s, ok := svc.(interface {
 		LockSnapshot(context.Context, *principal.Caller, *ec2.LockSnapshotInput) (*ec2.LockSnapshotOutput, error)
 	}); ok {
 		protocol.Bind(h, "LockSnapshot", s.LockSnapshot)
@@ -2850,9 +2865,24 @@ func Bind(svc any) protocol.Handlers {
 		protocol.Bind(h, "ResetSnapshotAttribute", s.ResetSnapshotAttribute)
 	}
 	if s, ok := svc.(interface {
+		RestoreImageFromRecycleBin(context.Context, *principal.Caller, *ec2.RestoreImageFromRecycleBinInput) (*ec2.RestoreImageFromRecycleBinOutput, error)
+	}); ok {
+		protocol.Bind(h, "RestoreImageFromRecycleBin", s.RestoreImageFromRecycleBin)
+	}
+	if s, ok := svc.(interface {
 		RestoreManagedPrefixListVersion(context.Context, *principal.Caller, *ec2.RestoreManagedPrefixListVersionInput) (*ec2.RestoreManagedPrefixListVersionOutput, error)
 	}); ok {
 		protocol.Bind(h, "RestoreManagedPrefixListVersion", s.RestoreManagedPrefixListVersion)
+	}
+	if s, ok := svc.(interface {
+		RestoreSnapshotFromRecycleBin(context.Context, *principal.Caller, *ec2.RestoreSnapshotFromRecycleBinInput) (*ec2.RestoreSnapshotFromRecycleBinOutput, error)
+	}); ok {
+		protocol.Bind(h, "RestoreSnapshotFromRecycleBin", s.RestoreSnapshotFromRecycleBin)
+	}
+	if s, ok := svc.(interface {
+		RestoreVolumeFromRecycleBin(context.Context, *principal.Caller, *ec2.RestoreVolumeFromRecycleBinInput) (*ec2.RestoreVolumeFromRecycleBinOutput, error)
+	}); ok {
+		protocol.Bind(h, "RestoreVolumeFromRecycleBin", s.RestoreVolumeFromRecycleBin)
 	}
 	if s, ok := svc.(interface {
 		RevokeSecurityGroupEgress(context.Context, *principal.Caller, *ec2.RevokeSecurityGroupEgressInput) (*ec2.RevokeSecurityGroupEgressOutput, error)

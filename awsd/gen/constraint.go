@@ -30,6 +30,10 @@ var rewritten = map[string]string{
 	`^arn:aws([a-z-]+)?:ec2:[a-z\d-]+:\d{12}:placement-group/^.{1,255}$`: `arn:aws([a-z-]+)?:ec2:[a-z\d-]+:\d{12}:placement-group/.{1,255}`,
 	// every character
 	`[\p{all}]*`: `[\x{0}-\x{10FFFF}]*`,
+	// RE2 counts to 1000 at most; Hive's page tokens are checked when they are opened
+	`^[A-Za-z0-9+/=]{1,2048}$`: `[A-Za-z0-9+/=]+`,
+	// the second count is the length of the whole, which is a constraint beside it
+	`^arn:\S+:rbin:[a-z\-0-9]{0,63}:[0-9]{12}:rule/[0-9a-zA-Z]{11}{0,1011}$`: `arn:\S+:rbin:[a-z\-0-9]{0,63}:[0-9]{12}:rule/[0-9a-zA-Z]{11}`,
 	// S3 Control takes arn:aws:s3:::BUCKET too
 	`arn:[^:]+:s3(express)?:[^:].*`: `arn:[^:]+:s3(express)?:.+`,
 	// meant are all characters of XML; Java reads \u10000 as \u1000 and 0

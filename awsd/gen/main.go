@@ -48,6 +48,7 @@ var services = []service{
 	{name: "cloudwatch", sdk: "cloudwatch", title: "CloudWatch", protocol: "awsQuery", namespace: "http://monitoring.amazonaws.com/doc/2010-08-01/", signs: "monitoring"},
 	{name: "autoscaling", sdk: "autoscaling", title: "Auto Scaling", protocol: "awsQuery", namespace: "http://autoscaling.amazonaws.com/doc/2011-01-01/"},
 	{name: "dlm", sdk: "dlm", title: "Data Lifecycle Manager", protocol: "restJson1", namespace: "-"},
+	{name: "rbin", sdk: "rbin", title: "Recycle Bin", protocol: "restJson1", namespace: "-"},
 	{
 		name: "elb", sdk: "elasticloadbalancingv2", title: "Elastic Load Balancing", protocol: "awsQuery", namespace: "http://elasticloadbalancing.amazonaws.com/doc/2015-12-01/",
 		signs: "elasticloadbalancing",

@@ -21,6 +21,7 @@ import (
 	"hive/awsd/iamapi"
 	"hive/awsd/kmsapi"
 	"hive/awsd/protocol"
+	"hive/awsd/rbinapi"
 	"hive/awsd/route53api"
 	"hive/awsd/s3api"
 	"hive/awsd/s3controlapi"
@@ -37,6 +38,7 @@ import (
 	"hive/iam/sts"
 	"hive/iam/trail"
 	"hive/kms"
+	"hive/rbin"
 	"hive/route53"
 	"hive/s3"
 	"hive/ssm"
@@ -63,6 +65,7 @@ func models() map[string]struct {
 		"kms":                  {kmsapi.Every(), kmsapi.Bind(&kms.Service{})},
 		"autoscaling":          {autoscalingapi.Every(), autoscalingapi.Bind(&autoscaling.Service{})},
 		"dlm":                  {dlmapi.Every(), dlmapi.Bind(&dlm.Service{})},
+		"rbin":                 {rbinapi.Every(), rbinapi.Bind(&rbin.Service{})},
 		"cloudtrail":           {cloudtrailapi.Every(), cloudtrailapi.Bind(&trail.Trail{})},
 		"elasticloadbalancing": {elbapi.Every(), elbapi.Bind(&elb.Service{})},
 	}

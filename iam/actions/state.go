@@ -38,6 +38,8 @@ var finders = map[string]finder{
 	"scaling-group":    {name: findScalingGroup},
 	"customer-key":     {name: findCustomerKey},
 	"lifecycle-policy": {name: findLifecyclePolicy, arn: lifecyclePolicyByARN},
+	"retention-rule":   {name: findRetentionRule, arn: retentionRuleByARN},
+	"recycled":         {name: findRecycled},
 	"template":         {name: findTemplate},
 	"balancing":        {arn: findBalancing},
 

@@ -20,6 +20,7 @@ var recordKeys = []string{
 	"ec2:volumeiops", "ec2:volumesize", "ec2:volumethroughput", "ec2:volumetype", "ec2:vpc", "ec2:vpcid",
 	"s3:dataaccesspointaccount", "s3:dataaccesspointarn", "s3:accesspointnetworkorigin",
 	"ec2:dhcpoptionsid", "ec2:internetgatewayid", "ec2:networkaclid", "ec2:routetableid",
+	"rbin:attribute/resourcetype",
 }
 
 // owned returns the record of a resource of the account, with its tags.

@@ -139,6 +139,8 @@ ebs:Description ebs:ParentSnapshot ebs:VolumeSize
 
 ssm:Overwrite ssm:Recursive
 
+rbin:Attribute/ResourceType rbin:Request/ResourceType
+
 cloudwatch:namespace cloudwatch:AlarmActions
 
 autoscaling:MaxSize autoscaling:MinSize autoscaling:TargetGroupARNs autoscaling:VPCZoneIdentifiers

@@ -26,10 +26,10 @@ func (s *Store) Trouble(v *fsm.View) (out []string) {
 		}
 	}
 	for id, x := range fsm.Volumes.Scan(v, "") {
-		check(string(id), x.Account, x.Lineage, x.Key)
+		check(string(id), x.Holder(), x.Lineage, x.Key)
 	}
 	for id, x := range fsm.Snapshots.Scan(v, "") {
-		check(string(id), x.Account, x.Lineage, x.Key)
+		check(string(id), x.Holder(), x.Lineage, x.Key)
 	}
 	return out
 }

@@ -28,6 +28,7 @@ import (
 	"hive/awsd/iamapi"
 	"hive/awsd/kmsapi"
 	"hive/awsd/protocol"
+	"hive/awsd/rbinapi"
 	"hive/awsd/route53api"
 	"hive/awsd/s3api"
 	"hive/awsd/s3controlapi"
@@ -49,6 +50,7 @@ import (
 	"hive/internal/vfs"
 	"hive/kms"
 	"hive/net/vpc"
+	"hive/rbin"
 	"hive/route53"
 	"hive/s3"
 	"hive/s3/batch"
@@ -338,6 +340,7 @@ type backends struct {
 	scaling *autoscaling.Service
 	cycles  *dlm.Service
 	balance *elb.Service
+	bin     *rbin.Service
 }
 
 // control has the operations of S3 Control.
@@ -367,6 +370,7 @@ func (r *backends) services() []awsd.Service {
 		{API: autoscalingapi.API(), Handlers: autoscalingapi.Bind(r.scaling)},
 		{API: dlmapi.API(), Handlers: dlmapi.Bind(r.cycles)},
 		{API: elbapi.API(), Handlers: elbapi.Bind(r.balance)},
+		{API: rbinapi.API(), Handlers: rbinapi.Bind(r.bin)},
 		{API: taggingapi.API(), Handlers: taggingapi.Bind(ec2.NewTagging(r.compute, r.users))},
 	}
 }
@@ -374,7 +378,7 @@ func (r *backends) services() []awsd.Service {
 // Services returns the AWS services for generating documentation. Their handlers must not be called.
 func Services() []awsd.Service {
 	compute := ec2.New(ec2.Config{})
-	r := backends{s3.New(s3.Config{}), iam.New(iam.Config{}), &sts.Service{}, compute, ec2.NewDirect(compute, nil), route53.New(route53.Config{}), &trail.Trail{}, &ssm.Service{}, &kms.Service{}, &batch.Service{}, &cloudwatch.Service{}, autoscaling.New(autoscaling.Config{}), dlm.New(dlm.Config{}), elb.New(elb.Config{})}
+	r := backends{s3.New(s3.Config{}), iam.New(iam.Config{}), &sts.Service{}, compute, ec2.NewDirect(compute, nil), route53.New(route53.Config{}), &trail.Trail{}, &ssm.Service{}, &kms.Service{}, &batch.Service{}, &cloudwatch.Service{}, autoscaling.New(autoscaling.Config{}), dlm.New(dlm.Config{}), elb.New(elb.Config{}), &rbin.Service{}}
 	return r.services()
 }
 
@@ -391,7 +395,8 @@ func (n *Node) frontDoor(objects *s3.Service, compute *ec2.Service, direct *ec2.
 	who := n.who
 	names := route53.New(route53.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: time.Now, Rand: rand.Reader, Log: n.log})
 	params := ssm.New(ssm.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Sealer: n.box, Clock: time.Now, Rand: rand.Reader, Log: n.log})
-	r := backends{objects, who.users, who.tokens, compute, direct, names, n.trail, params, n.kms, jobs, n.watch.service, n.scaling, n.lifecycles, n.balancing}
+	bin := rbin.New(rbin.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: time.Now, Rand: rand.Reader})
+	r := backends{objects, who.users, who.tokens, compute, direct, names, n.trail, params, n.kms, jobs, n.watch.service, n.scaling, n.lifecycles, n.balancing, bin}
 	services, needs := append(r.services(), n.opts.Services...), actions.New(n.cfg.Region, n.control.View)
 	for i := range services {
 		s := &services[i]
