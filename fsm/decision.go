@@ -62,6 +62,7 @@ var decided = func() map[string]*plainTable {
 		ScalingMembers.plain(), ScalingActivities.plain(), ScalingParts.plain(),
 		TargetHealths.plain(),
 		BackupPlans.plain(),
+		PushedKeys.plain(),
 		clusters.plain(), KeyRotations.plain(), Tokens.plain(), HostLeases.plain(), VariablesOf.plain(),
 		TPMs.plain(),
 	} {

@@ -164,6 +164,7 @@ func end(w *Writer, i Instance) {
 		}
 	}
 	releaseInterfaces(w, i.ID)
+	PushedKeys.Delete(w, i.ID)
 	Recoveries.Delete(w, i.ID)
 	TPMs.Delete(w, i.ID)
 }

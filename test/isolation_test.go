@@ -47,6 +47,7 @@ var foreignCodes = map[string]*regexp.Regexp{
 	"rbin":        regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
 	"tagging":     regexp.MustCompile(`^AccessDeniedException$`), "cloudtrail": regexp.MustCompile(`^$`),
 	"elasticloadbalancing": regexp.MustCompile(`^(AccessDenied|(LoadBalancer|Listener|Rule|TargetGroup|Subnet)NotFound)$`),
+	"ec2-instance-connect": regexp.MustCompile(`^EC2InstanceNotFoundException$`),
 }
 
 // probe is a line of the table.
@@ -111,7 +112,7 @@ func answeredOps(t *testing.T) (ops []string) {
 	page, err := os.Open("../docs/api.md")
 	must(t, err)
 	defer page.Close()
-	services := map[string]string{"S3": "s3", "S3 Control": "s3control", "IAM": "iam", "STS": "sts", "EC2": "ec2", "EBS direct APIs": "ebs", "CloudTrail": "cloudtrail", "Route 53": "route53", "Systems Manager": "ssm", "CloudWatch": "cloudwatch", "Auto Scaling": "autoscaling", "KMS": "kms", "Recycle Bin": "rbin", "Data Lifecycle Manager": "dlm", "Elastic Load Balancing": "elasticloadbalancing", "Resource Groups Tagging API": "tagging"}
+	services := map[string]string{"S3": "s3", "S3 Control": "s3control", "IAM": "iam", "STS": "sts", "EC2": "ec2", "EBS direct APIs": "ebs", "CloudTrail": "cloudtrail", "Route 53": "route53", "Systems Manager": "ssm", "CloudWatch": "cloudwatch", "Auto Scaling": "autoscaling", "KMS": "kms", "Recycle Bin": "rbin", "EC2 Instance Connect": "ec2-instance-connect", "Data Lifecycle Manager": "dlm", "Elastic Load Balancing": "elasticloadbalancing", "Resource Groups Tagging API": "tagging"}
 	service, listed := "", false
 	for lines := bufio.NewScanner(page); lines.Scan(); {
 		line := lines.Text()

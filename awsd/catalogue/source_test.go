@@ -29,6 +29,7 @@ var rooms = []struct {
 	{"iam/trail", []string{"cloudtrail"}},
 	{"route53", []string{"route53"}},
 	{"ec2/resourcegroups.go", []string{"tagging"}},
+	{"ec2/instanceconnect.go", []string{"ec2-instance-connect"}},
 	{"ec2", []string{"ec2", "ebs"}},
 	{"s3", []string{"s3"}},
 	{"ssm", []string{"ssm"}},

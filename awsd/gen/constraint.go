@@ -34,6 +34,8 @@ var rewritten = map[string]string{
 	`^[A-Za-z0-9+/=]{1,2048}$`: `[A-Za-z0-9+/=]+`,
 	// the second count is the length of the whole, which is a constraint beside it
 	`^arn:\S+:rbin:[a-z\-0-9]{0,63}:[0-9]{12}:rule/[0-9a-zA-Z]{11}{0,1011}$`: `arn:\S+:rbin:[a-z\-0-9]{0,63}:[0-9]{12}:rule/[0-9a-zA-Z]{11}`,
+	// the look-ahead holds the length, which is a constraint beside it
+	`(^[A-Za-z_][A-Za-z0-9\@\._-]{0,30}[A-Za-z0-9\$_-]?$)|(^(?=.{2,32}$)[0-9]{1,32}[A-Za-z\@\._-][A-Za-z0-9\@\._-]*[A-Za-z0-9\$_-]?$)`: `([A-Za-z_]|[0-9]+[A-Za-z@._-])[A-Za-z0-9@._-]*\$?`,
 	// S3 Control takes arn:aws:s3:::BUCKET too
 	`arn:[^:]+:s3(express)?:[^:].*`: `arn:[^:]+:s3(express)?:.+`,
 	// meant are all characters of XML; Java reads \u10000 as \u1000 and 0

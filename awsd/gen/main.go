@@ -49,6 +49,7 @@ var services = []service{
 	{name: "autoscaling", sdk: "autoscaling", title: "Auto Scaling", protocol: "awsQuery", namespace: "http://autoscaling.amazonaws.com/doc/2011-01-01/"},
 	{name: "dlm", sdk: "dlm", title: "Data Lifecycle Manager", protocol: "restJson1", namespace: "-"},
 	{name: "rbin", sdk: "rbin", title: "Recycle Bin", protocol: "restJson1", namespace: "-"},
+	{name: "instanceconnect", sdk: "ec2instanceconnect", title: "EC2 Instance Connect", protocol: "awsJson1_1", namespace: "-", signs: "ec2-instance-connect"},
 	{
 		name: "elb", sdk: "elasticloadbalancingv2", title: "Elastic Load Balancing", protocol: "awsQuery", namespace: "http://elasticloadbalancing.amazonaws.com/doc/2015-12-01/",
 		signs: "elasticloadbalancing",

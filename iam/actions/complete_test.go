@@ -19,6 +19,7 @@ import (
 	"hive/awsd/ec2api"
 	"hive/awsd/elbapi"
 	"hive/awsd/iamapi"
+	"hive/awsd/instanceconnectapi"
 	"hive/awsd/kmsapi"
 	"hive/awsd/protocol"
 	"hive/awsd/rbinapi"
@@ -66,6 +67,7 @@ func models() map[string]struct {
 		"autoscaling":          {autoscalingapi.Every(), autoscalingapi.Bind(&autoscaling.Service{})},
 		"dlm":                  {dlmapi.Every(), dlmapi.Bind(&dlm.Service{})},
 		"rbin":                 {rbinapi.Every(), rbinapi.Bind(&rbin.Service{})},
+		"ec2-instance-connect": {instanceconnectapi.Every(), instanceconnectapi.Bind(&ec2.InstanceConnect{})},
 		"cloudtrail":           {cloudtrailapi.Every(), cloudtrailapi.Bind(&trail.Trail{})},
 		"elasticloadbalancing": {elbapi.Every(), elbapi.Bind(&elb.Service{})},
 	}

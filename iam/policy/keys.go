@@ -131,7 +131,7 @@ ec2:AuthorizedUser ec2:AvailabilityZone ec2:AvailabilityZoneId ec2:CreateAction 
 ec2:ImageType ec2:InstanceAutoRecovery ec2:InstanceBandwidthWeighting ec2:InstanceID ec2:InstanceMarketType
 ec2:InstanceMetadataTags ec2:InstanceProfile ec2:InstanceType
 ec2:IsLaunchTemplateResource ec2:KeyPairName ec2:KeyPairType ec2:LaunchTemplate ec2:Location ec2:MetadataHttpEndpoint ec2:MetadataHttpPutResponseHopLimit ec2:MetadataHttpTokens
-ec2:NetworkInterfaceID ec2:NewInstanceProfile ec2:Owner ec2:ParentSnapshot ec2:ParentVolume ec2:Permission ec2:PlacementGroupStrategy
+ec2:NetworkInterfaceID ec2:NewInstanceProfile ec2:osuser ec2:Owner ec2:ParentSnapshot ec2:ParentVolume ec2:Permission ec2:PlacementGroupStrategy
 ec2:Public ec2:RootDeviceType ec2:SecurityGroupID ec2:SnapshotID ec2:SnapshotTime ec2:SourceAvailabilityZone ec2:Subnet ec2:SubnetID ec2:Tenancy
 ec2:VolumeID ec2:VolumeInitializationRate ec2:VolumeIops ec2:VolumeSize ec2:VolumeThroughput ec2:VolumeType ec2:Vpc ec2:VpcID
 

@@ -27,7 +27,7 @@ import (
 // openNetwork creates the data plane with its metadata service and its ports for the AWS API. announce learns which public addresses the node has.
 func (n *Node) openNetwork(compute *ec2.Service, front *awsd.Server, announce func([]netip.Prefix)) (*dataplane.Dataplane, error) {
 	metadata, err := imds.New(imds.Config{
-		Source: imds.Records{Control: n.control}, Keys: n.metadataKeys, Signer: n.signer, ZoneID: compute.ZoneID,
+		Source: imds.Records{Control: n.control}, Keys: n.metadataKeys, Signer: n.signer, KeySigner: n.keySigner, ZoneID: compute.ZoneID,
 		Credentials: roleCredentials(n.who.tokens), Clock: time.Now, Log: n.log,
 	})
 	if err != nil {

@@ -166,6 +166,7 @@ type Node struct {
 	watch        watching
 	scaling      *autoscaling.Service
 	lifecycles   *dlm.Service
+	sshSigner    sshSigner
 	balancing    *elb.Service
 	operators    *operator.Service
 	operator     *operator.Operator // the operator as which clients of the admin socket act

@@ -26,6 +26,7 @@ import (
 	"hive/awsd/ec2api"
 	"hive/awsd/elbapi"
 	"hive/awsd/iamapi"
+	"hive/awsd/instanceconnectapi"
 	"hive/awsd/kmsapi"
 	"hive/awsd/protocol"
 	"hive/awsd/rbinapi"
@@ -132,7 +133,7 @@ func (n *Node) runServices(ctx context.Context) error {
 	parts := []func(context.Context) error{
 		n.runNotifier(s3service),
 		store.Run, n.emptyDisks(store), n.keepPlaces(store), volumes.Run, func(ctx context.Context) error { return volumes.Serve(ctx, n.guests.logs) },
-		n.keepLogs, func(ctx context.Context) error { return volumes.ServeHubs(ctx, n.guests.hubs) },
+		n.keepLogs, n.prepareSigner, func(ctx context.Context) error { return volumes.ServeHubs(ctx, n.guests.hubs) },
 	}
 	parts = append(append(parts, instances...), compute.Run, n.who.uses.Run, n.trail.Run, n.kms.Run, n.lifecycle(s3service).Run, n.recordLeaders, n.followLeaders, n.runEvents, n.keepHints, logs.Run, jobs.Run, n.inventories(s3service).Run)
 	parts = append(parts, n.replication(s3service, front).Run, n.watch.points.Run, n.measure, n.measureBuckets(s3service), n.watch.service.Run, n.scaling.Run, n.lifecycles.Run, n.balancing.Run)
@@ -371,6 +372,7 @@ func (r *backends) services() []awsd.Service {
 		{API: dlmapi.API(), Handlers: dlmapi.Bind(r.cycles)},
 		{API: elbapi.API(), Handlers: elbapi.Bind(r.balance)},
 		{API: rbinapi.API(), Handlers: rbinapi.Bind(r.bin)},
+		{API: instanceconnectapi.API(), Handlers: instanceconnectapi.Bind(ec2.NewInstanceConnect(r.compute))},
 		{API: taggingapi.API(), Handlers: taggingapi.Bind(ec2.NewTagging(r.compute, r.users))},
 	}
 }

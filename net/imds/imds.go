@@ -31,7 +31,9 @@ type Config struct {
 	Keys func() ([][]byte, error)
 	// Signer returns the key that signs identity documents, RSA or ECDSA, and its certificate. nil: they are not signed.
 	Signer func() (crypto.Signer, *x509.Certificate)
-	ZoneID func(zone string) string
+	// KeySigner returns who signs the keys of EC2 Instance Connect. nil: guests get none.
+	KeySigner func() (KeySigner, error)
+	ZoneID    func(zone string) string
 	// Credentials returns the credentials for the role of an instance. nil: no instance gets any. delivery is the
 	// version of the metadata service by which they are requested: "1.0", without a token, or "2.0".
 	Credentials func(ctx context.Context, i fsm.Instance, delivery string) (Credentials, error)

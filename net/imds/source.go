@@ -15,6 +15,7 @@ type Instance struct {
 	NICs   []NIC    // the primary one first
 	Disks  []string // device names of the attached volumes except the root, in order
 	Tags   []fsm.Tag
+	Pushed fsm.InstanceKeys
 	// InstanceProfile and Role are zero if the instance has no instance profile, or if the profile is gone or has no
 	// role.
 	InstanceProfile fsm.InstanceProfile
@@ -66,6 +67,7 @@ func find(v *fsm.View, id fsm.VPCID, address netip.Addr) (i Instance, ok bool) {
 	}
 	order.By(i.Disks, func(a, b string) int { return cmp.Compare(a, b) })
 	i.Tags = fsm.TagsOf(v, string(i.ID))
+	i.Pushed, _ = fsm.PushedKeys.Get(v, i.ID)
 	findRole(v, &i)
 	cluster, _ := fsm.TheCluster(v)
 	i.Region = cluster.Region

@@ -15,6 +15,9 @@ import (
 // tree has the leaves below a version, by path. Every prefix that ends before a slash is a directory.
 type tree map[string]string
 
+// serviceDomain is the domain that guests are told AWS's services have.
+const serviceDomain = "amazonaws.com"
+
 // versions lists the versions that AWS lists. All show the same tree.
 var versions = []string{
 	"1.0", "2007-01-19", "2007-03-01", "2007-08-29", "2007-10-10", "2007-12-15", "2008-02-01", "2008-09-01", "2009-04-04",
@@ -66,7 +69,7 @@ func (s *Server) treeOf(ctx context.Context, i Instance, below, delivery string)
 	}
 	md("reservation-id", i.Reservation)
 	md("security-groups", groupNames(primary))
-	md("services/domain", "amazonaws.com")
+	md("services/domain", serviceDomain)
 	md("services/partition", "aws")
 	if i.Metadata.Tags {
 		for _, tag := range i.Tags {
@@ -82,6 +85,9 @@ func (s *Server) treeOf(ctx context.Context, i Instance, below, delivery string)
 		t["user-data"] = string(i.UserData)
 	}
 	if err := s.addRole(ctx, t, i, below, delivery); err != nil {
+		return nil, err
+	}
+	if err := s.addManagedKeys(t, i, below); err != nil {
 		return nil, err
 	}
 	if !strings.HasPrefix(below, "dynamic/") {

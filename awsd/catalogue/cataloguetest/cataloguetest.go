@@ -172,7 +172,7 @@ func read(contentType string, body []byte) (e refusal, err error) {
 			Message string `json:"message"`
 		}
 		err := json.Unmarshal(body, &told)
-		return refusal{told.Type, told.Message, []string{"cloudtrail", "dlm", "ebs", "kms", "rbin", "ssm", "tagging"}}, err
+		return refusal{told.Type, told.Message, []string{"cloudtrail", "dlm", "ebs", "ec2-instance-connect", "kms", "rbin", "ssm", "tagging"}}, err
 	}
 	for d := xml.NewDecoder(bytes.NewReader(body)); ; {
 		token, err := d.Token()

@@ -1,0 +1,103 @@
+package ec2
+
+import (
+	"context"
+	"crypto/rsa"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	sdk "github.com/aws/aws-sdk-go-v2/service/ec2instanceconnect"
+	"golang.org/x/crypto/ssh"
+
+	"hive/awsd/instanceconnectapi"
+	"hive/awsd/operation"
+	"hive/awsd/protocol"
+	"hive/ec2/base"
+	"hive/fsm"
+	"hive/iam/principal"
+)
+
+const (
+	// pushedKeyLife is how long a pushed key opens new connections, as in AWS.
+	pushedKeyLife = time.Minute
+	// maxPushedKeys bounds an instance's record, and the keys that its guest has to look through in a login.
+	maxPushedKeys = 50
+	minPushedRSA  = 2048 // bits
+)
+
+// InstanceConnect answers the operations of EC2 Instance Connect. A pushed key is a record, which the metadata service on the instance's node reads.
+type InstanceConnect struct {
+	s     *Service
+	steps *operation.Steps
+}
+
+// NewInstanceConnect returns the operations for the instances of s.
+func NewInstanceConnect(s *Service) *InstanceConnect {
+	return &InstanceConnect{s, operation.NewSteps(s.cfg.Control, instanceconnectapi.API().Service, connectRefusal)}
+}
+
+// connectRefusal puts a refusal of the state machine into the words of EC2 Instance Connect.
+func connectRefusal(err error) error {
+	var refused *fsm.Error
+	switch {
+	case !errors.As(err, &refused):
+		return err
+	case errors.Is(err, fsm.ErrConflict):
+		return protocol.Errorf(http.StatusTooManyRequests, "ThrottlingException", "Other requests are changing the instance or its keys. Try again.")
+	}
+	return fmt.Errorf("no words of EC2 Instance Connect for this refusal: %w", err)
+}
+
+func invalidArgs(format string, args ...any) *protocol.Error {
+	return protocol.Errorf(http.StatusBadRequest, "InvalidArgsException", format, args...)
+}
+
+// pushedLine returns a key as a guest gets it. It is encoded anew, so that no option and no further line of the request reaches sshd.
+func pushedLine(material string) (string, error) {
+	key, err := parsePublicKey([]byte(material))
+	if err != nil || key.Type() != ssh.KeyAlgoRSA && key.Type() != ssh.KeyAlgoED25519 {
+		return "", invalidArgs("The SSHPublicKey is not valid: give a public RSA or ED25519 key in the format of OpenSSH or SSH2.")
+	}
+	if wrapped, ok := key.(ssh.CryptoPublicKey); ok {
+		if public, ok := wrapped.CryptoPublicKey().(*rsa.PublicKey); ok && public.N.BitLen() < minPushedRSA {
+			return "", invalidArgs("The SSHPublicKey is too short: an RSA key needs %d bits or more.", minPushedRSA)
+		}
+	}
+	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key))), nil
+}
+
+// SendSSHPublicKey lets a key log in as a user of the guest for a minute. The guest needs AWS's package ec2-instance-connect.
+func (x *InstanceConnect) SendSSHPublicKey(ctx context.Context, c *principal.Caller, in *sdk.SendSSHPublicKeyInput) (*sdk.SendSSHPublicKeyOutput, error) {
+	line, err := pushedLine(*in.SSHPublicKey)
+	if err != nil {
+		return nil, err
+	}
+	id, key := fsm.InstanceID(*in.InstanceId), fsm.PushedKey{User: *in.InstanceOSUser, Key: line, Caller: c.ARN, Request: c.RequestID}
+	err = x.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
+		d, now := fsm.NewDraft(v), x.s.Now()
+		have, _ := fsm.PushedKeys.Get(v, id)
+		keys := slices.DeleteFunc(have.ValidAt(now), func(k fsm.PushedKey) bool { return k.User == key.User && k.Key == key.Key })
+		switch i, ok := fsm.Instances.Read(d, id); {
+		case !ok || i.Account != base.Account(c):
+			return nil, protocol.Errorf(http.StatusNotFound, "EC2InstanceNotFoundException", "The instance %s does not exist.", id)
+		case in.AvailabilityZone != nil && *in.AvailabilityZone != i.Zone:
+			return nil, invalidArgs("The instance %s is in the Availability Zone %s. Give that one, or none.", id, i.Zone)
+		case i.State != fsm.InstanceRunning:
+			return nil, protocol.Errorf(http.StatusBadRequest, "EC2InstanceStateInvalidException", "The instance %s is %s. It must be running.", id, i.State)
+		case len(keys) >= maxPushedKeys:
+			return nil, protocol.Errorf(http.StatusTooManyRequests, "ThrottlingException", "The instance %s has got %d keys within a minute. Try again later.", id, maxPushedKeys)
+		}
+		key.Until = now + pushedKeyLife.Milliseconds()
+		fsm.PushedKeys.Save(d, id, fsm.InstanceKeys{Keys: append(keys, key)})
+		return d.Command(), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	x.s.Changed(ctx, c, "SSH key pushed", "instance", id, "user", key.User)
+	return &sdk.SendSSHPublicKeyOutput{RequestId: &c.RequestID, Success: true}, nil
+}

@@ -1,0 +1,119 @@
+package ec2
+
+import (
+	"crypto/rsa"
+	"fmt"
+	"math/big"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	sdk "github.com/aws/aws-sdk-go-v2/service/ec2instanceconnect"
+	"golang.org/x/crypto/ssh"
+
+	"hive/awsd"
+	"hive/awsd/catalogue/cataloguetest"
+	"hive/awsd/instanceconnectapi"
+	"hive/ec2/ec2test"
+	"hive/fsm"
+	"hive/iam/access"
+	"hive/iam/actions"
+	"hive/iam/principal"
+)
+
+const pushed = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ5RlDkp9nyUl9JE4aTlxcR3z7NtGT9Ol3QSNTiRkmCw"
+
+// connectAs returns a client of EC2 Instance Connect, behind a front door where policies decide.
+func (r *storageRig) connectAs(c principal.Caller) *sdk.Client {
+	door := httptest.NewServer(cataloguetest.Watch(r.T, awsd.New(awsd.Config{
+		Region: ec2test.Region, Keys: clerkKey{c}, Authorizer: access.NewAuthorizer(r.Group, plainSealer{}, r.Now),
+		Services: []awsd.Service{{
+			API: instanceconnectapi.API(), Handlers: instanceconnectapi.Bind(NewInstanceConnect(r.service)), Access: actions.New(ec2test.Region, r.Group.View).Access("ec2-instance-connect"),
+		}},
+	})))
+	r.T.Cleanup(door.Close)
+	return sdk.New(sdk.Options{
+		Region: ec2test.Region, BaseEndpoint: &door.URL, RetryMaxAttempts: 1, HTTPClient: ec2test.WholeBodies{}, Credentials: credentials.NewStaticCredentialsProvider("AKIACLERK", "secret", ""),
+	})
+}
+
+func rootOf(account string) principal.Caller {
+	return principal.Caller{Account: account, ARN: "arn:aws:iam::" + account + ":root", UserID: account, Root: true}
+}
+
+func (r *storageRig) push(client *sdk.Client, instance, user, key string) error {
+	_, err := client.SendSSHPublicKey(r.ctx, &sdk.SendSSHPublicKeyInput{InstanceId: &instance, InstanceOSUser: &user, SSHPublicKey: &key})
+	return err
+}
+
+func (r *storageRig) pushedTo(instance string) (x fsm.InstanceKeys) {
+	r.View(func(v *fsm.View) { x, _ = fsm.PushedKeys.Get(v, fsm.InstanceID(instance)) })
+	return x
+}
+
+func TestAPushedKeyIsValidForAMinute(t *testing.T) {
+	r := newStorageRig(t)
+	instance, alice := r.instance(fsm.InstanceRunning), r.connectAs(rootOf(ec2test.AliceID))
+	out, err := alice.SendSSHPublicKey(r.ctx, &sdk.SendSSHPublicKeyInput{
+		InstanceId: &instance, InstanceOSUser: str("ubuntu"), AvailabilityZone: str(storageZone), SSHPublicKey: str(`command="id" ` + pushed + " me\n#Timestamp=9999999999\n"),
+	})
+	r.ok(err)
+	want := fsm.PushedKey{User: "ubuntu", Key: pushed, Caller: rootOf(ec2test.AliceID).ARN, Request: *out.RequestId, Until: r.Now().Add(time.Minute).UnixMilli()}
+	if got := r.pushedTo(instance).Keys; !out.Success || want.Request == "" || len(got) != 1 || got[0] != want {
+		t.Errorf("%+v, want %+v", got, want)
+	}
+	for i := range maxPushedKeys - 1 {
+		r.ok(r.push(alice, instance, fmt.Sprint("user", i), pushed))
+	}
+	ec2test.WantCode(t, r.push(alice, instance, "another", pushed), "ThrottlingException")
+	r.Pass(time.Second)
+	r.ok(r.push(alice, instance, "ubuntu", pushed)) // it replaces itself
+	r.Pass(59 * time.Second)
+	r.ok(r.push(alice, instance, "another", pushed))
+	if got := r.pushedTo(instance).Keys; len(got) != 2 {
+		t.Errorf("after a minute: %+v", got)
+	}
+	r.observe(instance, fsm.InstanceTerminated)
+	if got := r.pushedTo(instance).Keys; got != nil {
+		t.Errorf("of a terminated instance: %+v", got)
+	}
+}
+
+func TestBadPushesAreRefused(t *testing.T) {
+	r := newStorageRig(t)
+	running, stopped, alice := r.instance(fsm.InstanceRunning), r.instance(fsm.InstanceStopped), r.connectAs(rootOf(ec2test.AliceID))
+	short, err := ssh.NewPublicKey(&rsa.PublicKey{N: new(big.Int).SetBit(big.NewInt(1), 1023, 1), E: 65537})
+	r.ok(err)
+	ec2test.WantCode(t, r.push(alice, running, "root", string(ssh.MarshalAuthorizedKey(short))), "InvalidArgsException")
+	ec2test.WantCode(t, r.push(alice, running, "root", strings.Repeat("x", 100)), "InvalidArgsException")
+	for _, user := range []string{"../root", "root\n", "1000", "a b"} {
+		ec2test.WantCode(t, r.push(alice, running, user, pushed), "InvalidArgsException")
+	}
+	_, err = alice.SendSSHPublicKey(r.ctx, &sdk.SendSSHPublicKeyInput{InstanceId: &running, InstanceOSUser: str("root"), SSHPublicKey: str(pushed), AvailabilityZone: str("us-test-1b")})
+	ec2test.WantCode(t, err, "InvalidArgsException")
+	ec2test.WantCode(t, r.push(alice, stopped, "root", pushed), "EC2InstanceStateInvalidException")
+	ec2test.WantCode(t, r.push(r.connectAs(rootOf(ec2test.BobID)), running, "root", pushed), "EC2InstanceNotFoundException")
+	_, err = alice.SendSerialConsoleSSHPublicKey(r.ctx, &sdk.SendSerialConsoleSSHPublicKeyInput{InstanceId: &running, SSHPublicKey: str(pushed)})
+	ec2test.WantCode(t, err, "SerialConsoleSessionUnsupportedException")
+	if got := r.pushedTo(running).Keys; got != nil {
+		t.Errorf("recorded: %+v", got)
+	}
+}
+
+func TestAPolicyNamesTheUserAndTheTagsOfAPush(t *testing.T) {
+	r := newStorageRig(t)
+	web, other := r.instance(fsm.InstanceRunning), r.instance(fsm.InstanceRunning)
+	const id = "AIDAALICECLERK"
+	r.Must(
+		&fsm.AddTags{Account: ec2test.AliceID, Resources: []string{web}, Tags: []fsm.Tag{{Key: "team", Value: "web"}}},
+		&fsm.CreateUser{User: fsm.User{Account: ec2test.AliceID, ID: id, Name: "clerk", Path: "/", Created: 1}},
+		&fsm.PutInlinePolicy{Account: ec2test.AliceID, Owner: id, Policy: fsm.InlinePolicy{Name: "p", Document: `{"Version":"2012-10-17","Statement":[{"Effect":"Allow",
+			"Action":"ec2-instance-connect:SendSSHPublicKey","Resource":"arn:aws:ec2:*:*:instance/*","Condition":{"StringEquals":{"ec2:osuser":"ubuntu","aws:ResourceTag/team":"web"}}}]}`}},
+	)
+	clerk := r.connectAs(principal.Caller{Account: ec2test.AliceID, ARN: "arn:aws:iam::" + ec2test.AliceID + ":user/clerk", UserID: id, UserName: "clerk"})
+	r.ok(r.push(clerk, web, "ubuntu", pushed))
+	ec2test.WantCode(t, r.push(clerk, web, "root", pushed), "AccessDeniedException")
+	ec2test.WantCode(t, r.push(clerk, other, "ubuntu", pushed), "AccessDeniedException")
+}
