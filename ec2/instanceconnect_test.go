@@ -39,7 +39,7 @@ func (r *storageRig) connectAs(c principal.Caller) *sdk.Client {
 	})
 }
 
-func rootOf(account string) principal.Caller {
+func rootUser(account string) principal.Caller {
 	return principal.Caller{Account: account, ARN: "arn:aws:iam::" + account + ":root", UserID: account, Root: true}
 }
 
@@ -55,12 +55,12 @@ func (r *storageRig) pushedTo(instance string) (x fsm.InstanceKeys) {
 
 func TestAPushedKeyIsValidForAMinute(t *testing.T) {
 	r := newStorageRig(t)
-	instance, alice := r.instance(fsm.InstanceRunning), r.connectAs(rootOf(ec2test.AliceID))
+	instance, alice := r.instance(fsm.InstanceRunning), r.connectAs(rootUser(ec2test.AliceID))
 	out, err := alice.SendSSHPublicKey(r.ctx, &sdk.SendSSHPublicKeyInput{
 		InstanceId: &instance, InstanceOSUser: str("ubuntu"), AvailabilityZone: str(storageZone), SSHPublicKey: str(`command="id" ` + pushed + " me\n#Timestamp=9999999999\n"),
 	})
 	r.ok(err)
-	want := fsm.PushedKey{User: "ubuntu", Key: pushed, Caller: rootOf(ec2test.AliceID).ARN, Request: *out.RequestId, Until: r.Now().Add(time.Minute).UnixMilli()}
+	want := fsm.PushedKey{User: "ubuntu", Key: pushed, Caller: rootUser(ec2test.AliceID).ARN, Request: *out.RequestId, Until: r.Now().Add(time.Minute).UnixMilli()}
 	if got := r.pushedTo(instance).Keys; !out.Success || want.Request == "" || len(got) != 1 || got[0] != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
@@ -83,7 +83,7 @@ func TestAPushedKeyIsValidForAMinute(t *testing.T) {
 
 func TestBadPushesAreRefused(t *testing.T) {
 	r := newStorageRig(t)
-	running, stopped, alice := r.instance(fsm.InstanceRunning), r.instance(fsm.InstanceStopped), r.connectAs(rootOf(ec2test.AliceID))
+	running, stopped, alice := r.instance(fsm.InstanceRunning), r.instance(fsm.InstanceStopped), r.connectAs(rootUser(ec2test.AliceID))
 	short, err := ssh.NewPublicKey(&rsa.PublicKey{N: new(big.Int).SetBit(big.NewInt(1), 1023, 1), E: 65537})
 	r.ok(err)
 	ec2test.WantCode(t, r.push(alice, running, "root", string(ssh.MarshalAuthorizedKey(short))), "InvalidArgsException")
@@ -94,7 +94,7 @@ func TestBadPushesAreRefused(t *testing.T) {
 	_, err = alice.SendSSHPublicKey(r.ctx, &sdk.SendSSHPublicKeyInput{InstanceId: &running, InstanceOSUser: str("root"), SSHPublicKey: str(pushed), AvailabilityZone: str("us-test-1b")})
 	ec2test.WantCode(t, err, "InvalidArgsException")
 	ec2test.WantCode(t, r.push(alice, stopped, "root", pushed), "EC2InstanceStateInvalidException")
-	ec2test.WantCode(t, r.push(r.connectAs(rootOf(ec2test.BobID)), running, "root", pushed), "EC2InstanceNotFoundException")
+	ec2test.WantCode(t, r.push(r.connectAs(rootUser(ec2test.BobID)), running, "root", pushed), "EC2InstanceNotFoundException")
 	_, err = alice.SendSerialConsoleSSHPublicKey(r.ctx, &sdk.SendSerialConsoleSSHPublicKeyInput{InstanceId: &running, SSHPublicKey: str(pushed)})
 	ec2test.WantCode(t, err, "SerialConsoleSessionUnsupportedException")
 	if got := r.pushedTo(running).Keys; got != nil {
