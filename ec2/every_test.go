@@ -253,6 +253,7 @@ func (r *everyRig) requests() []any {
 			CapacityReservationPreference: types.CapacityReservationPreferenceOpen,
 		}},
 		&sdk.ModifyInstanceCreditSpecificationInput{InstanceCreditSpecifications: []types.InstanceCreditSpecificationRequest{{InstanceId: &r.running, CpuCredits: str("unlimited")}}},
+		&sdk.ModifyInstanceCpuOptionsInput{InstanceId: &r.stopped, CoreCount: aws.Int32(1), ThreadsPerCore: aws.Int32(1)},
 		&sdk.ModifyInstanceMaintenanceOptionsInput{InstanceId: &r.running, AutoRecovery: types.InstanceAutoRecoveryStateDefault},
 		&sdk.ModifyInstanceMetadataOptionsInput{InstanceId: &r.running, HttpTokens: types.HttpTokensStateRequired},
 		&sdk.ModifyPrivateDnsNameOptionsInput{InstanceId: &r.running, PrivateDnsHostnameType: types.HostnameTypeIpName},

@@ -93,6 +93,8 @@ func (r *everyRig) described(t *testing.T, op string) any {
 		return instance
 	case "ModifyInstanceCapacityReservationAttributes":
 		return instance
+	case "ModifyInstanceCpuOptions":
+		return instance.CpuOptions
 	case "ModifyInstanceMetadataOptions":
 		return instance.MetadataOptions
 	case "ModifyInstanceMaintenanceOptions":
@@ -218,8 +220,8 @@ func TestAnOptionThatWouldChangeWhatHiveDoesNotHaveIsRefusedByName(t *testing.T)
 	r := newRig(t)
 	ami := r.image()
 	for want, change := range map[string]func(*sdk.RunInstancesInput){
-		"CpuOptions.ThreadsPerCore of t3.nano is always 2 here.": func(in *sdk.RunInstancesInput) {
-			in.CpuOptions = &types.CpuOptionsRequest{CoreCount: aws.Int32(1), ThreadsPerCore: aws.Int32(1)}
+		"AmdSevSnp is always disabled here.": func(in *sdk.RunInstancesInput) {
+			in.CpuOptions = &types.CpuOptionsRequest{AmdSevSnp: types.AmdSevSnpSpecificationEnabled}
 		},
 		"The parameter HibernationOptions.Configured is not supported: leave it out.": func(in *sdk.RunInstancesInput) {
 			in.HibernationOptions = &types.HibernationOptionsRequest{Configured: aws.Bool(true)}

@@ -161,7 +161,7 @@ func (s *Service) instanceOut(r instanceRow) types.Instance {
 		BlockDeviceMappings: r.mappings(), BootMode: types.BootModeValues(r.BootMode), CurrentInstanceBootMode: types.InstanceBootModeValues(bootOn(r.Arch, r.BootMode)),
 		CapacityReservationSpecification: capacitySpecification(r.Instance),
 		ClientToken:                      aws.String(r.Token),
-		CpuOptions:                       &types.CpuOptions{CoreCount: aws.Int32(int32(r.VCPUs / max(t.Threads, 1))), ThreadsPerCore: aws.Int32(int32(max(t.Threads, 1)))},
+		CpuOptions:                       cpuOut(r.Instance, t),
 		EbsOptimized:                     aws.Bool(r.optimized), EnaSupport: aws.Bool(r.ena), EnclaveOptions: &types.EnclaveOptions{Enabled: aws.Bool(false)},
 		HibernationOptions: &types.HibernationOptions{Configured: aws.Bool(false)}, Hypervisor: types.HypervisorTypeXen,
 		ImageId: aws.String(string(r.Image)), InstanceId: aws.String(string(r.ID)), InstanceType: types.InstanceType(r.Type),

@@ -111,8 +111,8 @@ var typeFilters = operation.Filters[instanceType]{Names: map[string]func(instanc
 	"vcpu-info.default-cores":                                 func(t instanceType) []string { return base.Number(t.cores()) },
 	"vcpu-info.default-threads-per-core":                      func(t instanceType) []string { return base.Number(t.Threads) },
 	"vcpu-info.default-vcpus":                                 func(t instanceType) []string { return base.Number(t.VCPUs) },
-	"vcpu-info.valid-cores":                                   func(t instanceType) []string { return base.Number(t.cores()) },
-	"vcpu-info.valid-threads-per-core":                        func(t instanceType) []string { return base.Number(t.Threads) },
+	"vcpu-info.valid-cores":                                   func(t instanceType) []string { return numbersUpTo(t.cores()) },
+	"vcpu-info.valid-threads-per-core":                        func(t instanceType) []string { return numbersUpTo(t.Threads) },
 }}
 
 func (t instanceType) bootModeNames() (out []string) {
@@ -190,7 +190,7 @@ func typeOut(t instanceType) types.InstanceTypeInfo {
 		SupportedUsageClasses:        []types.UsageClassType{types.UsageClassTypeOnDemand},
 		SupportedVirtualizationTypes: []types.VirtualizationType{types.VirtualizationTypeHvm},
 		VCpuInfo: &types.VCpuInfo{
-			DefaultCores: &cores, DefaultThreadsPerCore: &threads, DefaultVCpus: &vcpus, ValidCores: []int32{cores}, ValidThreadsPerCore: []int32{threads},
+			DefaultCores: &cores, DefaultThreadsPerCore: &threads, DefaultVCpus: &vcpus, ValidCores: upTo(t.cores()), ValidThreadsPerCore: upTo(t.Threads),
 		},
 	}
 }

@@ -157,7 +157,7 @@ func imageToRun(v *fsm.View, l *launch) (fsm.Image, error) {
 	if l.typ.Name == "" {
 		l.typ, _ = typeNamed(defaultType(image.Arch))
 	}
-	if err := checkCPU(l.typ, l.cpu); err != nil {
+	if err := l.checkCPU(); err != nil {
 		return image, err
 	}
 	if l.typ.Arch != image.Arch {
@@ -166,23 +166,6 @@ func imageToRun(v *fsm.View, l *launch) (fsm.Image, error) {
 			l.typ.Arch, image.Arch)
 	}
 	return image, nil
-}
-
-// checkCPU refuses processors that are not those of the type.
-func checkCPU(t instanceType, asked *types.CpuOptionsRequest) error {
-	if asked == nil {
-		return nil
-	}
-	for _, option := range []struct {
-		name  string
-		value *int32
-		is    int
-	}{{"CpuOptions.CoreCount", asked.CoreCount, t.cores()}, {"CpuOptions.ThreadsPerCore", asked.ThreadsPerCore, t.Threads}} {
-		if option.value != nil && int(*option.value) != option.is {
-			return base.Bad(base.CodeUnsupported, "%s is always %d here.", option.name+" of "+t.Name, option.is)
-		}
-	}
-	return constants.Supports(asked, "CoreCount", "ThreadsPerCore")
 }
 
 func keyToGive(v *fsm.View, l *launch) (fsm.KeyPair, error) {
@@ -417,7 +400,7 @@ func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n
 	i := fsm.Instance{
 		ID: fsm.InstanceID(id), Account: base.Account(l.caller), LaunchIndex: n, Image: a.image.ID, Type: l.typ.Name,
 		VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: a.image.Arch, BootMode: a.image.BootMode, RootDevice: a.image.RootDevice,
-		TPM: a.image.TPM, SecureBoot: a.image.Variables != nil, GPUs: l.typ.GPUs,
+		TPM: a.image.TPM, SecureBoot: a.image.Variables != nil, GPUs: l.typ.GPUs, CPU: l.processors,
 		Zone: node.Zone, Node: node.ID, VPC: a.site.vpc, Subnet: subnet.ID, Interface: nic.ID, Address: a.addresses[n],
 		KeyName: a.key.Name, PublicKey: a.key.PublicKey, UserData: l.userData, Metadata: a.metadata,
 		OnShutdown: l.onShutdown, Launched: now, Created: now, Changed: now, Protected: l.protected, Unstopped: l.unstopped, Detailed: l.detailed, StaysDown: l.staysDown, Standard: l.standard,

@@ -69,6 +69,7 @@ type launch struct {
 	standard   bool // its CPU credits
 	ebs        bool // the flag EbsOptimized
 	cpu        *types.CpuOptionsRequest
+	processors fsm.CPUOptions // what cpu comes to
 	once       *fsm.ClientToken
 	keys       *keyUser
 	profile    *types.IamInstanceProfileSpecification

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"strings"
 )
 
@@ -108,7 +109,18 @@ type Instance struct {
 	SecureBoot bool     `cbor:"55,keyasint,omitempty"`
 	GPUs       int      `cbor:"56,keyasint,omitempty"` // how many its type has
 	Devices    []string `cbor:"57,keyasint,omitempty"` // PCI addresses of the GPUs that this start has on its node; see ClaimGPUs
+
+	CPU CPUOptions `cbor:"58,keyasint,omitzero"` // zero: all processors of its type
 }
+
+// CPUOptions are the processors of an instance that has fewer than its type.
+type CPUOptions struct {
+	Cores   int `cbor:"1,keyasint"`
+	Threads int `cbor:"2,keyasint"` // of each core
+}
+
+// GuestVCPUs returns how many processors the guest sees. VCPUs count for capacity and quotas.
+func (i *Instance) GuestVCPUs() int { return cmp.Or(i.CPU.Cores*i.CPU.Threads, i.VCPUs) }
 
 // ResolvesByID reports whether the name with the instance's id has an A record.
 func (x *Instance) ResolvesByID() bool { return x.NameA == nil || *x.NameA }
@@ -430,7 +442,7 @@ func (c *ModifyInstance) Check(v *View) error {
 func (c *ModifyInstance) Record(w *Writer) {
 	i, _ := Instances.Get(&w.View, c.ID)
 	if c.Type != i.Type {
-		i.GPUs = c.GPUs
+		i.GPUs, i.CPU = c.GPUs, CPUOptions{}
 	}
 	i.Type, i.VCPUs, i.Memory, i.UserData = c.Type, c.VCPUs, c.Memory, c.UserData
 	i.OnShutdown, i.Protected, i.Metadata = c.OnShutdown, c.Protected, c.Metadata

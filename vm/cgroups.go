@@ -40,7 +40,7 @@ func (g *guest) limitAdopted(r record) {
 		return
 	}
 	g.placed = true
-	limits := cgroup.Limits{VCPUs: r.VCPUs, Memory: r.Memory, Emulated: g.st.Accel != qemu.KVM}
+	limits := cgroup.Limits{VCPUs: r.GuestVCPUs(), Memory: r.Memory, Emulated: g.st.Accel != qemu.KVM}
 	if err := g.a.cgroups.Adopt(string(g.id), g.proc.Mark().PID, limits); err != nil {
 		g.tellUnlimited(err)
 	}

@@ -196,7 +196,7 @@ func (g *guest) spec(r record) (qemu.Spec, error) {
 		return qemu.Spec{}, err
 	}
 	s := qemu.Spec{
-		Binary: binary, Name: string(g.id), Product: r.Type, Arch: r.Arch, Accel: h.accel, VCPUs: r.VCPUs, Memory: r.Memory,
+		Binary: binary, Name: string(g.id), Product: r.Type, Arch: r.Arch, Accel: h.accel, VCPUs: r.GuestVCPUs(), Memory: r.Memory,
 		PIDFile: g.file(pidFile), Sandbox: h.sandbox, TPM: r.TPM,
 	}
 	if r.Arch != qemu.HostArch() {

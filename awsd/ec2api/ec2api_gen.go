@@ -688,7 +688,7 @@ var answered = [...]protocol.Types{
 	{In: (*ec2.ModifyInstanceAttributeInput)(nil), Out: (*ec2.ModifyInstanceAttributeOutput)(nil)},
 	{In: (*ec2.ModifyInstanceCapacityReservationAttributesInput)(nil), Out: (*ec2.ModifyInstanceCapacityReservationAttributesOutput)(nil)},
 	{},
-	{},
+	{In: (*ec2.ModifyInstanceCpuOptionsInput)(nil), Out: (*ec2.ModifyInstanceCpuOptionsOutput)(nil)},
 	{In: (*ec2.ModifyInstanceCreditSpecificationInput)(nil), Out: (*ec2.ModifyInstanceCreditSpecificationOutput)(nil)},
 	{},
 	{},
@@ -2683,6 +2683,11 @@ func Bind(svc any) protocol.Handlers {
 		ModifyInstanceCapacityReservationAttributes(context.Context, *principal.Caller, *ec2.ModifyInstanceCapacityReservationAttributesInput) (*ec2.ModifyInstanceCapacityReservationAttributesOutput, error)
 	}); ok {
 		protocol.Bind(h, "ModifyInstanceCapacityReservationAttributes", s.ModifyInstanceCapacityReservationAttributes)
+	}
+	if s, ok := svc.(interface {
+		ModifyInstanceCpuOptions(context.Context, *principal.Caller, *ec2.ModifyInstanceCpuOptionsInput) (*ec2.ModifyInstanceCpuOptionsOutput, error)
+	}); ok {
+		protocol.Bind(h, "ModifyInstanceCpuOptions", s.ModifyInstanceCpuOptions)
 	}
 	if s, ok := svc.(interface {
 		ModifyInstanceCreditSpecification(context.Context, *principal.Caller, *ec2.ModifyInstanceCreditSpecificationInput) (*ec2.ModifyInstanceCreditSpecificationOutput, error)

@@ -152,7 +152,7 @@ resource "aws_launch_template" "full" {
   }
   cpu_options {
     core_count       = 1
-    threads_per_core = 2
+    threads_per_core = 1
   }
   credit_specification { cpu_credits = "standard" }
   hibernation_options { configured = false }
