@@ -98,7 +98,7 @@ func TestEveryErrorOfEveryModelIsInTheCatalogue(t *testing.T) {
 			}
 			code, status := local(id), 0
 			var query struct{ Code string }
-			if raw, ok := shape.Traits["aws.protocols#awsQueryError"]; ok {
+			if raw, ok := shape.Traits["aws.protocols#awsQueryError"]; ok && s.protocol != "awsJson1_1" { // JSON names an error by its shape
 				if err := json.Unmarshal(raw, &query); err != nil {
 					t.Fatal(err)
 				}

@@ -11,7 +11,6 @@ func service() protocol.Service {
 	const invalid = "InvalidArgsException"
 	return protocol.Service{
 		Title: "EC2 Instance Connect", Product: "Amazon EC2 Instance Connect",
-		Denial: protocol.Denial{Code: "AccessDeniedException"},
 		Words: protocol.Words{
 			Throttled: protocol.Errorf(http.StatusTooManyRequests, "ThrottlingException", "Rate exceeded"),
 			Unsupported: func(op string) *protocol.Error { // SendSerialConsoleSSHPublicKey is the only one without a handler
