@@ -1,6 +1,7 @@
 package ebs
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -135,4 +136,23 @@ func (c *client) bye() {
 		c.t.Fatal(err)
 	}
 	c.conn.Close()
+}
+
+func pattern(seed byte, n int) []byte {
+	out := make([]byte, n)
+	for i := range out {
+		out[i] = byte(i>>9)*7 + byte(i)*3 + seed
+	}
+	return out
+}
+
+func wantBytes(t testing.TB, what string, got, want []byte) {
+	t.Helper()
+	if !bytes.Equal(got, want) {
+		for i := range got {
+			if got[i] != want[i] {
+				t.Fatalf("%s: byte %d (sector %d) is %d, want %d", what, i, i/sectorSize, got[i], want[i])
+			}
+		}
+	}
 }

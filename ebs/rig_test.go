@@ -1,7 +1,6 @@
 package ebs
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -490,23 +489,4 @@ func (r *rig) attach(id fsm.VolumeID, node fsm.NodeID) (Export, uint64) {
 		r.t.Fatalf("attach %s on %s: %v", id, node, err)
 	}
 	return e, g
-}
-
-func pattern(seed byte, n int) []byte {
-	out := make([]byte, n)
-	for i := range out {
-		out[i] = byte(i>>9)*7 + byte(i)*3 + seed
-	}
-	return out
-}
-
-func wantBytes(t testing.TB, what string, got, want []byte) {
-	t.Helper()
-	if !bytes.Equal(got, want) {
-		for i := range got {
-			if got[i] != want[i] {
-				t.Fatalf("%s: byte %d (sector %d) is %d, want %d", what, i, i/sectorSize, got[i], want[i])
-			}
-		}
-	}
 }
