@@ -76,10 +76,10 @@ func under[T ~string](ids ...T) []string {
 // deriveIndexes adds the indexes that follow from Owner and ID.
 func (t *plainTable) deriveIndexes() {
 	if t.accountOf != nil {
-		t.indexes = append(t.indexes, plainIndex{ByAccount, indexBucket(t.table, ByAccount), func(x any) []string { return under(t.accountOf(x)) }})
+		t.addIndex(ByAccount, func(x any) []string { return under(t.accountOf(x)) })
 	}
 	if t.id != nil {
-		t.indexes = append(t.indexes, plainIndex{ByID, indexBucket(t.table, ByID), func(x any) []string { return []string{t.id(x)} }})
+		t.addIndex(ByID, func(x any) []string { return []string{t.id(x)} })
 	}
 }
 

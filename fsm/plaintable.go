@@ -38,15 +38,38 @@ type plainIndex struct {
 // plainTables has the plain tables by name. Each is made when it is first needed.
 var plainTables sync.Map
 
-func (t *Table[K, V]) plain() *plainTable {
-	if known, ok := plainTables.Load(t.Name); ok {
-		if p, ok := known.(*plainTable); ok && p.of == reflect.TypeFor[V]() {
-			return p
+// plainFor returns the plain table of a name and a type. If it is not known yet, the caller gives it its functions and registers it.
+//
+//go:noinline
+func plainFor(name string, of reflect.Type, is *Resource) (p *plainTable, known bool) {
+	if kept, ok := plainTables.Load(name); ok {
+		if p, ok := kept.(*plainTable); ok && p.of == of {
+			return p, true
 		}
 	}
-	p := &plainTable{table: t.Name, of: reflect.TypeFor[V](), is: t.Is, blank: func() any { return new(V) }}
+	return &plainTable{table: name, of: of, is: *is}, false
+}
+
+//go:noinline
+func (t *plainTable) addIndex(name IndexName, of func(any) []string) {
+	t.indexes = append(t.indexes, plainIndex{name, indexBucket(t.table, name), of})
+}
+
+//go:noinline
+func (t *plainTable) register() *plainTable {
+	t.deriveIndexes()
+	plainTables.Store(t.table, t)
+	return t
+}
+
+func (t *Table[K, V]) plain() *plainTable {
+	p, known := plainFor(t.Name, reflect.TypeFor[V](), &t.Is)
+	if known {
+		return p
+	}
+	p.blank = func() any { return new(V) }
 	for _, ix := range t.Indexes {
-		p.indexes = append(p.indexes, plainIndex{ix.Name, indexBucket(t.Name, ix.Name), func(x any) []string { return ix.Of(x.(*V)) }})
+		p.addIndex(ix.Name, func(x any) []string { return ix.Of(x.(*V)) })
 	}
 	if t.Watch != nil {
 		p.watch = func(w *Writer, key string, old, now any) {
@@ -70,9 +93,7 @@ func (t *Table[K, V]) plain() *plainTable {
 	if t.ID != nil {
 		p.id = func(x any) string { return t.ID(x.(*V)) }
 	}
-	p.deriveIndexes()
-	plainTables.Store(t.Name, p)
-	return p
+	return p.register()
 }
 
 // get reads the record under a key into val, a pointer, and reports whether there is one.

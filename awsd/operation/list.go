@@ -68,25 +68,25 @@ func List[T any](ctx context.Context, s *Steps, in any, l Listing[T]) ([]T, *str
 	return rows, next, nil
 }
 
-// SortByKey sorts rows by their keys. Package sort needs three small functions for each type of row. Package slices would add 20 kB for each.
+// SortByKey sorts rows by their keys. It does without generic sorting, which would add up to 20 kB to the program for each type of row.
 func SortByKey[T any](rows []T, key func(T) string) {
-	by := keyed[T]{make([]string, len(rows)), rows}
-	for i, x := range rows {
-		by.keys[i] = key(x)
+	keys := make([]string, len(rows))
+	for i := range rows {
+		keys[i] = key(rows[i])
 	}
-	sort.Sort(by)
+	sort.Sort(keyed{keys, reflect.Swapper(rows)})
 }
 
-type keyed[T any] struct {
-	keys []string
-	rows []T
+type keyed struct {
+	keys     []string
+	swapRows func(i, j int)
 }
 
-func (k keyed[T]) Len() int           { return len(k.keys) }
-func (k keyed[T]) Less(i, j int) bool { return k.keys[i] < k.keys[j] }
-func (k keyed[T]) Swap(i, j int) {
+func (k keyed) Len() int           { return len(k.keys) }
+func (k keyed) Less(i, j int) bool { return k.keys[i] < k.keys[j] }
+func (k keyed) Swap(i, j int) {
 	k.keys[i], k.keys[j] = k.keys[j], k.keys[i]
-	k.rows[i], k.rows[j] = k.rows[j], k.rows[i]
+	k.swapRows(i, j)
 }
 
 // chosen are the rows whose key is among ids, or all.
