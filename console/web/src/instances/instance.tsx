@@ -117,7 +117,7 @@ function About({ i, reload }: { i: Ec2Instance; reload: () => void }) {
 					empty={<p class="quiet">{words.none}</p>}
 					columns={[
 						{ name: instances.id, value: (v) => v.VolumeId, show: (v) => <code>{v.VolumeId}</code> },
-						{ name: instances.device, value: (v) => v.Attachments?.[0]?.Device },
+						{ name: instances.device, value: (v) => v.Attachments?.find((at) => at.InstanceId === i.InstanceId)?.Device },
 						{ name: instances.size, value: (v) => v.Size, show: (v) => `${v.Size} GiB`, right: true },
 						{ name: words.state, value: (v) => v.State, show: (v) => <State of={v.State} /> },
 					]}

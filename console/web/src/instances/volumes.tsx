@@ -37,6 +37,18 @@ export default function Volumes() {
 	);
 }
 
+function Attachments({ of }: { of: Ec2Volume }) {
+	return (
+		<>
+			{of.Attachments?.map((at) => (
+				<div key={at.InstanceId}>
+					<a href={path('instances', at.InstanceId ?? '')}>{`${at.InstanceId} ${at.Device ?? ''}`}</a>
+				</div>
+			))}
+		</>
+	);
+}
+
 const volumeColumns: Column<Ec2Volume>[] = [
 	{ name: words.name, value: (v) => nameOf(v) || v.VolumeId },
 	{ name: instances.id, value: (v) => v.VolumeId, show: (v) => <code>{v.VolumeId}</code>, wide: true },
@@ -46,11 +58,8 @@ const volumeColumns: Column<Ec2Volume>[] = [
 	{ name: instances.zone, value: (v) => v.AvailabilityZone, wide: true },
 	{
 		name: instances.attachedTo,
-		value: (v) => v.Attachments?.[0]?.InstanceId,
-		show: (v) => {
-			const at = v.Attachments?.[0];
-			return at?.InstanceId ? <a href={path('instances', at.InstanceId)}>{`${at.InstanceId} ${at.Device ?? ''}`}</a> : '–';
-		},
+		value: (v) => v.Attachments?.map((at) => at.InstanceId).join(' '),
+		show: (v) => (v.Attachments?.length ? <Attachments of={v} /> : '–'),
 	},
 ];
 
@@ -98,11 +107,14 @@ function VolumeList() {
 					action={instances.detach}
 					close={close}
 					act={async () => {
-						await call('ec2/DetachVolume', { VolumeId: one.VolumeId ?? '' });
+						for (const at of one.Attachments ?? []) {
+							await call('ec2/DetachVolume', { VolumeId: one.VolumeId ?? '', InstanceId: at.InstanceId ?? '' });
+						}
 						list.reload();
 					}}
 				>
 					<p>{instances.detachAsk}</p>
+					{(one.Attachments?.length ?? 0) > 1 && <Attachments of={one} />}
 				</Confirm>
 			)}
 			{doing === 'delete' && (
