@@ -155,7 +155,7 @@ func TestAWrongBlockIsRefusedInAWSsWords(t *testing.T) {
 	encrypted := startOf(1)
 	encrypted.Encrypted, encrypted.KmsKeyArn = aws.Bool(true), str("arn:aws:kms:us-test-1:111111111111:key/another")
 	_, err = r.ebs.StartSnapshot(r.ctx, encrypted)
-	reason(err, ebstypes.ValidationExceptionReasonInvalidParameterValue)
+	reason(err, ebstypes.ValidationExceptionReasonInvalidCustomerKey)
 	tagged := startOf(1)
 	tagged.Tags = []ebstypes.Tag{{Key: str("aws:x")}}
 	_, err = r.ebs.StartSnapshot(r.ctx, tagged)
