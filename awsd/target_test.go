@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -92,6 +93,16 @@ func TestADenialOfAWSJSONHasItsWords(t *testing.T) {
 	})
 	_, err := r.tagging(testSecret).GetResources(context.Background(), &tagging.GetResourcesInput{})
 	wantCode(t, err, "AccessDeniedException")
+}
+
+func TestADenialOfAWSJSONHasStatus400(t *testing.T) {
+	for _, code := range []string{"AccessDenied", "AccessDeniedException"} {
+		w := httptest.NewRecorder()
+		taggingapi.API().EncodeError(w, httptest.NewRequest("POST", "/", nil), "id-1", protocol.Errorf(http.StatusForbidden, code, "not yours"))
+		if w.Code != http.StatusBadRequest || w.Header().Get("X-Amzn-Errortype") != "AccessDeniedException" {
+			t.Errorf("%s: %d %v", code, w.Code, w.Header())
+		}
+	}
 }
 
 // The client of a service that is not on offer reads refusals in its own protocol only.

@@ -50,7 +50,7 @@ func (a *API) EncodeError(w http.ResponseWriter, r *http.Request, requestID stri
 // reword gives what other rooms refuse, in the words of most services, the words of awsJson1_1's: their refusals are
 // all 400.
 func (a *API) reword(err *Error) *Error {
-	if a.Service.Protocol != protocolJSON || err.Code != "AccessDenied" {
+	if a.Service.Protocol != protocolJSON || err.Code != "AccessDenied" && err.Code != "AccessDeniedException" {
 		return err
 	}
 	worded := *err
