@@ -16,6 +16,7 @@ if ! console/node.sh; then
   exit 0
 fi
 console/packages.sh
-go run -buildvcs=false ./console/gen
+# With the flags of the program, or most of its packages would be compiled twice.
+CGO_ENABLED=0 go run -buildvcs=false -trimpath ./console/gen
 cd console/web
 node build.mjs
