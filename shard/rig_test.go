@@ -251,7 +251,9 @@ func (r *rig) peers() Peers {
 	return NewHTTPPeers(&http.Client{Transport: &http.Transport{
 		DialTLSContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			node, _, _ := strings.Cut(addr, ":")
+			r.mu.Lock() // a dial may outlive its request
 			srv := r.servers[fsm.NodeID(node)]
+			r.mu.Unlock()
 			return (&tls.Dialer{NetDialer: dialer, Config: &tls.Config{InsecureSkipVerify: true}}).DialContext(ctx, "tcp", srv.Listener.Addr().String())
 		},
 		MaxIdleConnsPerHost: 64, DisableCompression: true,
@@ -276,9 +278,12 @@ func (r *rig) open(id fsm.NodeID) *Store {
 	r.direct[id] = s
 	r.mu.Unlock()
 	if r.http {
-		r.servers[id] = httptest.NewUnstartedServer(s.Handler())
-		r.servers[id].Config.ErrorLog = slog.NewLogLogger(cfg.Log.Handler(), slog.LevelDebug)
-		r.servers[id].StartTLS()
+		srv := httptest.NewUnstartedServer(s.Handler())
+		srv.Config.ErrorLog = slog.NewLogLogger(cfg.Log.Handler(), slog.LevelDebug)
+		srv.StartTLS()
+		r.mu.Lock()
+		r.servers[id] = srv
+		r.mu.Unlock()
 	}
 	return s
 }
