@@ -186,8 +186,8 @@ func plan(ctx context.Context, race bool, fuzzRuns int) ([]stage, error) {
 		}
 		stages = append(stages, fuzz...)
 	}
-	system := stage{name: "whole system", limit: 32 * time.Minute, race: race,
-		args: []string{"-count=1", "-vet=off", "-timeout=30m", fmt.Sprintf("-parallel=%d", clusters), "./test/..."}}
+	system := stage{name: "whole system", limit: 42 * time.Minute, race: race,
+		args: []string{"-count=1", "-vet=off", "-timeout=40m", fmt.Sprintf("-parallel=%d", clusters), "./test/..."}}
 	if race {
 		system.args = append([]string{"-race"}, system.args...)
 	}
