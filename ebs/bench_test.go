@@ -61,6 +61,11 @@ func fill1GiB(b *testing.B, d device) {
 			b.Fatal(err)
 		}
 	}
+	for off := int64(0); off < d.Size(); off += 1 << 20 { // into the cache
+		if err := d.ReadAt(context.Background(), p, off); err != nil {
+			b.Fatal(err)
+		}
+	}
 }
 
 func BenchmarkRead4KiBCached(b *testing.B) {

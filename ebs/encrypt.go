@@ -1,10 +1,7 @@
 package ebs
 
 import (
-	"crypto/aes"
 	"fmt"
-
-	"golang.org/x/crypto/xts"
 
 	"hive/ebs/qlog"
 	"hive/fsm"
@@ -14,11 +11,6 @@ import (
 type Keys interface {
 	Open(v *fsm.View, account fsm.AccountID, use string, sealed []byte) ([]byte, error)
 }
-
-// sectors encrypts and decrypts the sectors of a volume with AES-256 in XTS mode (IEEE 1619). The tweak is the number of
-// the sector in the volume. So a sector has the same ciphertext in the log and in a chunk, and any range of sectors can
-// be read alone. A nil *sectors belongs to a volume that is not encrypted, and changes nothing.
-type sectors struct{ cipher *xts.Cipher }
 
 // openKey returns the cipher of a volume or a snapshot, or nil if its sealed key is empty.
 func (m *Manager) openKey(account fsm.AccountID, lineage string, sealed []byte) (*sectors, error) {
@@ -39,28 +31,7 @@ func (m *Manager) openKey(account fsm.AccountID, lineage string, sealed []byte) 
 	if len(key) != fsm.VolumeKeySize {
 		return nil, fmt.Errorf("data key of %d bytes, not %d", len(key), fsm.VolumeKeySize)
 	}
-	c, err := xts.NewCipher(aes.NewCipher, key)
-	return &sectors{c}, err
-}
-
-// seal encrypts whole sectors from src to dst, which may be the same. first is the number of the first sector.
-func (s *sectors) seal(dst, src []byte, first int64) {
-	if s == nil {
-		return
-	}
-	for n := 0; n < len(src); n, first = n+sectorSize, first+1 {
-		s.cipher.Encrypt(dst[n:n+sectorSize], src[n:n+sectorSize], uint64(first))
-	}
-}
-
-// open decrypts whole sectors in place.
-func (s *sectors) open(p []byte, first int64) {
-	if s == nil {
-		return
-	}
-	for n := 0; n < len(p); n, first = n+sectorSize, first+1 {
-		s.cipher.Decrypt(p[n:n+sectorSize], p[n:n+sectorSize], uint64(first))
-	}
+	return newSectors(key)
 }
 
 // sealed returns the bytes of a record for the log, and a function that releases them.

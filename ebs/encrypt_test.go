@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
@@ -42,11 +43,11 @@ func cipherFor(t fatal, sealed []byte) *sectors {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := xts.NewCipher(aes.NewCipher, key)
+	s, err := newSectors(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &sectors{c}
+	return s
 }
 
 // The ciphertext of a sector is on disks, so it must never change. The values are those of IEEE 1619-2007, vector 10,
@@ -57,11 +58,11 @@ func TestSectorsAreEncryptedAsTheStandardSays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := xts.NewCipher(aes.NewCipher, key)
+	s, err := newSectors(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	plain, s := make([]byte, 2*sectorSize), &sectors{c}
+	plain := make([]byte, 2*sectorSize)
 	for i := range plain {
 		plain[i] = byte(i)
 	}
@@ -72,6 +73,45 @@ func TestSectorsAreEncryptedAsTheStandardSays(t *testing.T) {
 	}
 	s.open(got[sectorSize:], 0x100) // the second one alone
 	wantBytes(t, "a sector that was decrypted alone", got[sectorSize:], plain[sectorSize:])
+}
+
+func TestSectorsAreEncryptedAsByAnotherImplementation(t *testing.T) {
+	draw := rand.NewChaCha8([32]byte{1})
+	key, plain := make([]byte, fsm.VolumeKeySize), make([]byte, 8*sectorSize)
+	for range 200 {
+		_, _ = draw.Read(key) // it never fails
+		_, _ = draw.Read(plain)
+		first := int64(draw.Uint64() >> (2 + draw.Uint64()%62))
+		s, err := newSectors(key)
+		other, failed := xts.NewCipher(aes.NewCipher, key)
+		if err != nil || failed != nil {
+			t.Fatal(err, failed)
+		}
+		got, want := bytes.Clone(plain), make([]byte, len(plain))
+		for n := 0; n < len(plain); n += sectorSize {
+			other.Encrypt(want[n:n+sectorSize], plain[n:n+sectorSize], uint64(first)+uint64(n/sectorSize))
+		}
+		s.seal(got, got, first)
+		wantBytes(t, "the ciphertext", got, want)
+		s.open(got, first)
+		wantBytes(t, "the decrypted sectors", got, plain)
+	}
+}
+
+func TestEncryptedZerosAreRecognised(t *testing.T) {
+	s := cipherFor(t, []byte("key"))
+	for _, set := range []int{-1, 0, sectorSize, 3*sectorSize - 1} {
+		p := make([]byte, 3*sectorSize)
+		if set >= 0 {
+			p[set] = 1
+		}
+		s.seal(p, p, 7)
+		before := bytes.Clone(p)
+		if got := s.zeros(p, 7); got != (set < 0) {
+			t.Errorf("with byte %d set: zeros is %v", set, got)
+		}
+		wantBytes(t, "the ciphertext afterwards", p, before)
+	}
 }
 
 // onDisk reports whether any file of a node contains a text.

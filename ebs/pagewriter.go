@@ -139,7 +139,6 @@ func (p *pageWriter) move(ctx context.Context, chunk uint32, parts []part) error
 	for i, x := range parts {
 		if !x.fresh && x.chunk == chunk {
 			p.moved[i] = bytes.Clone(b[int64(x.first)*sectorSize : int64(x.first+x.n)*sectorSize])
-			p.w.v.key.open(p.moved[i], p.start+int64(x.start))
 		}
 	}
 	return nil
@@ -156,13 +155,13 @@ func (p *pageWriter) fill(ctx context.Context, parts []part) error {
 
 // add adds a part to the new page. moved is its content if its old chunk is being replaced.
 func (p *pageWriter) add(ctx context.Context, x part, moved []byte) error {
+	v, first := p.w.v, p.start+int64(x.start)
 	if x.fresh {
 		return p.copy(ctx, x.start, x.n, func(dst []byte, skip int64) error {
-			from := p.start + int64(x.start) + skip/sectorSize
-			if len(dst) <= fillUnit && p.w.v.unchanged(dst, from, p.w.layer.cut) {
+			if v.key == nil && len(dst) <= fillUnit && v.unchanged(dst, first+skip/sectorSize, p.w.layer.cut) {
 				return nil
 			}
-			return p.w.v.readLog(dst, x.at, int64(x.first)*sectorSize+skip, from)
+			return v.log.ReadAt(dst, x.at, int64(x.first)*sectorSize+skip)
 		})
 	}
 	if moved != nil {
@@ -173,7 +172,9 @@ func (p *pageWriter) add(ctx context.Context, x part, moved []byte) error {
 	}
 	if p.plain {
 		return p.copy(ctx, x.start, x.n, func(dst []byte, skip int64) error {
-			return p.w.v.content.blob(ctx, p.old.chunks[x.chunk], dst, int64(x.first)*sectorSize+skip)
+			err := v.content.blob(ctx, p.old.chunks[x.chunk], dst, int64(x.first)*sectorSize+skip)
+			v.key.seal(dst, dst, first+skip/sectorSize)
+			return err
 		})
 	}
 	if p.keep[x.chunk] == 0 {
@@ -196,8 +197,8 @@ func (p *pageWriter) extend(e extent) {
 	p.out.extents = append(p.out.extents, e)
 }
 
-// copy puts n sectors into new chunks, encrypted if the volume is. Zeros become holes. read returns the content in the
-// clear.
+// copy puts n sectors into new chunks. Zeros become holes. read returns the content encrypted if the volume is, so the
+// ciphertext of the log and of old chunks is copied as it is.
 func (p *pageWriter) copy(ctx context.Context, start, n uint32, read func(dst []byte, skip int64) error) error {
 	for skip := int64(0); n > 0; {
 		if err := p.room(ctx); err != nil {
@@ -209,8 +210,7 @@ func (p *pageWriter) copy(ctx context.Context, start, n uint32, read func(dst []
 		if err := read(dst, skip); err != nil {
 			return err
 		}
-		if !allZero(dst) {
-			p.w.v.key.seal(dst, dst, p.start+int64(start))
+		if !p.w.v.key.zeros(dst, p.start+int64(start)) {
 			p.buf = p.buf[:at+len(dst)]
 			p.extend(extent{start, some, p.number(), uint32(at / sectorSize)})
 		}

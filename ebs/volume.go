@@ -101,6 +101,7 @@ type volume struct {
 	version   uint64        // counts the changes of base
 	replacing chan struct{} // not nil while the control group may have a newer map; closed when that is installed here
 	fills     []*fill
+	stream    stream
 	next      int64                   // offset at which the last fill ended
 	row       int                     // number of contiguous fills in a row
 	marked    map[fsm.SnapshotID]bool // snapshots in the layers
@@ -276,7 +277,7 @@ func (v *volume) change(kind qlog.Kind, off, n int64, data []byte) error {
 	for _, f := range v.fills {
 		f.dead = f.dead || off < f.off+int64(len(f.buf)) && off+n > f.off
 	}
-	if data != nil {
+	if data != nil && !v.stream.continues(off, n) {
 		v.cache.write(v.number, data, off)
 	} else {
 		v.cache.forget(v.number, off, n)

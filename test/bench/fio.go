@@ -60,6 +60,9 @@ func (t *blockTable) measure(ctx context.Context, b *bench) error {
 		}
 	}
 	for _, cell := range blockCells {
+		if err := t.warm(ctx, b, cell); err != nil {
+			return err
+		}
 		runs := make([][]blockRow, len(t.servers))
 		for range b.blockRuns {
 			for i, s := range t.servers {
@@ -76,6 +79,19 @@ func (t *blockTable) measure(ctx context.Context, b *bench) error {
 			medians[i] = all[len(all)/2]
 		}
 		t.rows = append(t.rows, medians)
+	}
+	return nil
+}
+
+// warm reads each device once before a load of reads, so that all servers answer from their caches.
+func (t *blockTable) warm(ctx context.Context, b *bench, cell blockCell) error {
+	if !strings.HasSuffix(cell.rw, "read") {
+		return nil
+	}
+	for _, s := range t.servers {
+		if _, err := s.fio(ctx, b, blockCell{rw: "read", size: "1m", depth: 4}, 0); err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
 	}
 	return nil
 }
