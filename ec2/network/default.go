@@ -55,13 +55,9 @@ func (s *Service) EnsureDefaultVPC(ctx context.Context, owner fsm.AccountID) err
 			cmd, err := s.nextDefault(v, owner)
 			more = cmd != nil
 			return cmd, err
-		})
-		overtaken := errors.Is(err, fsm.ErrExists) || errors.Is(err, fsm.ErrNotFound) // another node was quicker, or the account has gone
-		if err != nil && !overtaken {
+		}, fsm.ErrExists, fsm.ErrNotFound) // another node was quicker, or the account has gone
+		if err != nil || !more {
 			return err
-		}
-		if !more {
-			return nil
 		}
 		s.Log.InfoContext(ctx, "default network extended", "account", owner)
 	}

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"context"
 	"net/netip"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/operation"
 	"hive/ec2/ec2test"
 	"hive/fsm"
 )
@@ -64,4 +66,32 @@ func TestEveryAccountHasADefaultNetworkInEachZone(t *testing.T) {
 	ec2test.WantCode(t, err, "InvalidVpcID.NotFound")
 	_, err = r.Client.DescribeVpcs(ctx, &sdk.DescribeVpcsInput{VpcIds: []string{"vpc"}})
 	ec2test.WantCode(t, err, "InvalidVpcID.Malformed")
+}
+
+// overtaking has something happen between a decision and its proposal, once.
+type overtaking struct {
+	operation.Group
+	first func()
+}
+
+func (g *overtaking) Propose(ctx context.Context, cmd fsm.Command) error {
+	if first := g.first; first != nil {
+		g.first = nil
+		first()
+	}
+	return g.Group.Propose(ctx, cmd)
+}
+
+func TestAnAccountMayBeDeletedWhileItGetsItsNetwork(t *testing.T) {
+	r := newRig(t)
+	if err := r.service.EnsureDefaultVPC(t.Context(), ec2test.BobID); err != nil {
+		t.Fatal(err)
+	}
+	r.Must(&fsm.AdmitMember{ // its zone needs a subnet
+		Member: fsm.Member{ID: "n-node4", Zone: "us-test-1c"}, TokenID: "t", Now: 1, Settings: fsm.Settings{Epoch: 3, Bundle: []byte("x")},
+	})
+	r.service.Steps.Group = &overtaking{r.service.Steps.Group, func() { r.Must(&fsm.DeleteAccount{ID: ec2test.BobID, Entities: true}) }}
+	if err := r.service.EnsureDefaultVPC(t.Context(), ec2test.BobID); err != nil {
+		t.Error(err)
+	}
 }
