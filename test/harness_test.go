@@ -127,7 +127,7 @@ func end(t *testing.T, c *rig.Cluster) {
 	if t.Failed() {
 		t.Log(c.Logs(40))
 	}
-	if err := c.Stop(ctx); err != nil {
+	if err := errors.Join(c.Stop(ctx), c.RemoveTables(ctx)); err != nil {
 		t.Errorf("stopping: %v", err)
 	}
 }

@@ -1,0 +1,70 @@
+package rig
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// RemoveTables removes the nftables tables that the stopped nodes have on this host. They outlive a daemon on purpose, for they fence its
+// guests. But every packet of the host passes all of them, so those of a hundred ended clusters would slow down whatever runs later.
+func (c *Cluster) RemoveTables(ctx context.Context) error {
+	if os.Geteuid() != 0 {
+		return nil // the nodes could not make any
+	}
+	tables, err := exec.CommandContext(ctx, "nft", "list", "tables").Output()
+	if errors.Is(err, exec.ErrNotFound) {
+		return nil // a host without the program has run no instances for the tests
+	}
+	if err != nil {
+		return fmt.Errorf("nft list tables: %w", err)
+	}
+	var script strings.Builder
+	for _, n := range c.Nodes {
+		tag, err := n.hostTag()
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // the test has destroyed the node
+		}
+		if err != nil {
+			return err
+		}
+		for line := range strings.Lines(string(tables)) {
+			if strings.HasSuffix(line, "-"+tag+"\n") {
+				script.WriteString("delete " + line)
+			}
+		}
+	}
+	if script.Len() == 0 {
+		return nil
+	}
+	cmd := exec.CommandContext(ctx, "nft", "-f", "-")
+	cmd.Stdin = strings.NewReader(script.String())
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("nft: %w: %s", err, out)
+	}
+	return nil
+}
+
+// hostTag returns the end of the names of all that the node makes on its host, as internal/node computes it.
+func (n *Node) hostTag() (string, error) {
+	raw, err := os.ReadFile(filepath.Join(n.Dir, "node.json"))
+	if err != nil {
+		return "", err
+	}
+	var id struct {
+		Cluster string `json:"cluster_id"`
+		Node    string `json:"node_id"`
+	}
+	if err := json.Unmarshal(raw, &id); err != nil {
+		return "", fmt.Errorf("node.json of %s: %w", n.Name, err)
+	}
+	sum := sha256.Sum256([]byte(id.Cluster + "/" + id.Node))
+	return fmt.Sprintf("%x", sum[:4]), nil
+}
