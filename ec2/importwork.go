@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -430,18 +431,14 @@ func (s *Service) writeBlocks(ctx context.Context, d newDisk, tell func(done int
 // trimZeroes cuts the sectors of zeroes off the end; nil is left of what has nothing else.
 func trimZeroes(p []byte) []byte {
 	const sector = 512
-	end := len(p)
-	for end > 0 && p[end-1] == 0 {
-		end--
+	var zeroes [sector]byte
+	p = append(p, zeroes[:-len(p)&(sector-1)]...) // a disk's size is a multiple of sectors; one that is not gets the rest as zeroes
+	for end := len(p); end > 0; end -= sector {
+		if !bytes.Equal(p[end-sector:end], zeroes[:]) {
+			return p[:end]
+		}
 	}
-	if end == 0 {
-		return nil
-	}
-	end = (end + sector - 1) / sector * sector
-	if end > len(p) { // a disk's size is a multiple of sectors; one that is not gets the rest as zeroes
-		p = append(p, make([]byte, end-len(p))...)
-	}
-	return p[:end]
+	return nil
 }
 
 // writeBlock writes through the builder, again while its node is away.

@@ -27,7 +27,7 @@ type demand struct {
 
 // room is a node with what it has left.
 type room struct {
-	NodeInfo
+	*NodeInfo
 	gpus   int
 	vcpus  int
 	memory int64 // MiB
@@ -37,11 +37,11 @@ type room struct {
 // wants it elsewhere. It answers fewer when no more fit. It is a function of its arguments: used says what a node's instances have been
 // promised already.
 func place(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want demand, n int) []spot {
-	var rooms []room
-	for _, node := range hostsFor(nodes, want) {
-		u := used(node.ID)
-		rooms = append(rooms, room{NodeInfo: node, gpus: want.gpus.left(node), vcpus: node.VCPUs - u.VCPUs, memory: node.MemoryMiB - u.Memory})
-	}
+	return placeIn(roomsFor(nodes, used, want), want, n)
+}
+
+// placeIn is place among rooms, from which it takes what the instances need.
+func placeIn(rooms []room, want demand, n int) []spot {
 	var out []spot
 	want.with.on, want.reserved.rooms = maps.Clone(want.with.on), slices.Clone(want.reserved.rooms)
 	for len(out) < n {
@@ -49,7 +49,7 @@ func place(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want demand, n i
 		if best < 0 {
 			break
 		}
-		chosen := spot{NodeInfo: rooms[best].NodeInfo, partition: partition, gpus: want.gpus.of(rooms[best].NodeInfo)}
+		chosen := spot{NodeInfo: *rooms[best].NodeInfo, partition: partition, gpus: want.gpus.of(*rooms[best].NodeInfo)}
 		rooms[best].gpus -= want.gpus.count
 		if at := want.reserved.on(chosen.ID); at >= 0 {
 			want.reserved.rooms[at].free--
@@ -66,11 +66,13 @@ func place(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want demand, n i
 	return out
 }
 
-// hostsFor returns the nodes that can have such instances at all.
-func hostsFor(nodes []NodeInfo, want demand) (out []NodeInfo) {
-	for _, node := range nodes {
-		if node.hosts() && node.runs(want.arch) && node.lacks(want) == "" && slices.Contains(want.zones, node.Zone) {
-			out = append(out, node)
+// roomsFor returns the nodes that can have such instances at all.
+func roomsFor(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want demand) []room {
+	out := make([]room, 0, len(nodes))
+	for i := range nodes {
+		if node := &nodes[i]; node.hosts() && node.runs(want.arch) && node.lacks(want) == "" && slices.Contains(want.zones, node.Zone) {
+			u := used(node.ID)
+			out = append(out, room{NodeInfo: node, gpus: want.gpus.left(*node), vcpus: node.VCPUs - u.VCPUs, memory: node.MemoryMiB - u.Memory})
 		}
 	}
 	return out
@@ -92,19 +94,6 @@ func (n NodeInfo) lacks(want demand) string {
 // demandOf returns what an instance needs of any node.
 func demandOf(v *fsm.View, i fsm.Instance) demand {
 	return demand{vcpus: i.VCPUs, memory: i.Memory, arch: i.Arch, tpm: i.TPM, secure: i.SecureBoot, gpus: gpusFor(v, i)}
-}
-
-// remembered asks used once for each node.
-func remembered(used func(fsm.NodeID) fsm.NodeUse) func(fsm.NodeID) fsm.NodeUse {
-	known := map[fsm.NodeID]fsm.NodeUse{}
-	return func(id fsm.NodeID) fsm.NodeUse {
-		u, ok := known[id]
-		if !ok {
-			u = used(id)
-			known[id] = u
-		}
-		return u
-	}
 }
 
 // bestRoom is the index of the node for one instance, and its partition. The index is -1 if none has room.
@@ -140,8 +129,8 @@ func (d *demand) better(a, b *room) bool {
 // placeTogether is place in one zone, as EC2 does with the instances of one request: the zone where most of them fit, of
 // equal ones that of the node with most memory free.
 func placeTogether(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want demand, n int) []spot {
-	nodes, used = hostsFor(nodes, want), remembered(used)
-	best := place(nodes, used, want, 1)
+	rooms := roomsFor(nodes, used, want)
+	best := placeIn(slices.Clone(rooms), want, 1)
 	if len(best) == 0 {
 		return nil
 	}
@@ -149,8 +138,8 @@ func placeTogether(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want dem
 		if len(best) == n {
 			break
 		}
-		want.zones = []string{zone}
-		if chosen := place(nodes, used, want, n); len(chosen) > len(best) {
+		inZone := slices.DeleteFunc(slices.Clone(rooms), func(r room) bool { return r.Zone != zone })
+		if chosen := placeIn(inZone, want, n); len(chosen) > len(best) {
 			best = chosen
 		}
 	}

@@ -116,6 +116,7 @@ func (c *cluster) launch(caller *principal.Caller, typ types.InstanceType, arm b
 	if group != "" {
 		in.Placement = &types.Placement{GroupName: &group}
 	}
+	c.group.asked = time.Now()
 	out, err := c.service.RunInstances(c.t.Context(), caller, in)
 	if err != nil {
 		c.t.Fatal(err)
@@ -202,16 +203,20 @@ func TestEveryInstanceIsWhereItMayBe(t *testing.T) {
 	}
 }
 
-// timed measures how long the state machine takes for the records.
+// timed measures how long launches take before they are proposed, and how long the state machine takes for their records.
 type timed struct {
 	*fsmtest.Group
-	took time.Duration
+	asked            time.Time // when the present launch was requested
+	placed, recorded time.Duration
 }
 
 // Propose applies cmd.
 func (g *timed) Propose(ctx context.Context, cmd fsm.Command) error {
-	began := time.Now()
-	defer func() { g.took += time.Since(began) }()
+	if _, launch := cmd.(*fsm.LaunchInstances); launch {
+		began := time.Now()
+		g.placed += began.Sub(g.asked)
+		defer func() { g.recorded += time.Since(began) }()
+	}
 	return g.Group.Propose(ctx, cmd)
 }
 
@@ -221,14 +226,14 @@ func BenchmarkAHundredThousandInstances(b *testing.B) {
 	for b.Loop() {
 		b.StopTimer()
 		c := newCluster(b, nodes)
-		c.group.took = 0
 		began := time.Now()
 		b.StartTimer()
 		made := c.fill(instances, 1000)
 		b.StopTimer()
 		total := time.Since(began)
-		b.ReportMetric((total - c.group.took).Seconds(), "s-to-place")
-		b.ReportMetric(c.group.took.Seconds(), "s-to-record")
+		b.ReportMetric(c.group.placed.Seconds(), "s-to-place")
+		b.ReportMetric(c.group.recorded.Seconds(), "s-to-record")
+		b.ReportMetric((total - c.group.placed - c.group.recorded).Seconds(), "s-to-answer")
 		if got := c.check(); got != made {
 			b.Errorf("%d instances were launched, and the state has %d", made, got)
 		}
