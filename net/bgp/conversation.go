@@ -161,6 +161,9 @@ func (c *conversation) announce(ctx context.Context) error {
 			return ctx.Err()
 		case err := <-heard:
 			heard <- err
+			if errors.Is(err, errSilent) { // only this goroutine sends, so that no failed write hides the cause
+				return errors.Join(err, c.send(bgp.NewBGPNotificationMessage(bgp.BGP_ERROR_HOLD_TIMER_EXPIRED, 0, nil)))
+			}
 			return err
 		case <-again:
 			c.sent = nil
@@ -173,6 +176,8 @@ func (c *conversation) announce(ctx context.Context) error {
 	}
 }
 
+var errSilent = errors.New("the peer was silent")
+
 // listen reads until the connection ends. It ignores routes. again gets a value when the peer wants all of ours once more.
 func (c *conversation) listen(again chan<- struct{}) error {
 	for {
@@ -184,7 +189,7 @@ func (c *conversation) listen(again chan<- struct{}) error {
 		m, err := c.read()
 		var late net.Error
 		if errors.As(err, &late) && late.Timeout() {
-			return errors.Join(fmt.Errorf("the peer was silent for %s", c.hold), c.send(bgp.NewBGPNotificationMessage(bgp.BGP_ERROR_HOLD_TIMER_EXPIRED, 0, nil)))
+			return fmt.Errorf("%w for %s", errSilent, c.hold)
 		}
 		if err != nil {
 			return err
