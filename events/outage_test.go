@@ -166,7 +166,7 @@ func TestServersThatComeAndGoAreSentAllInOrder(t *testing.T) {
 	a, b := r.add("n-a"), r.add("n-b")
 	wires := []*wire{newWire(t, a), newWire(t, b)}
 	for _, n := range []*node{a, b} {
-		n.start()
+		n.start(func(c *events.Config) { c.Timing.Sync = 2 * time.Second }) // as in the program: the order needs an answer within it
 	}
 	near, far := r.subscriber(alice, a), r.subscriber(alice, b)
 	var keys []string

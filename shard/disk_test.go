@@ -88,15 +88,19 @@ func (d *disk) deleteSync(dels ...deletion) error {
 	return err
 }
 
+// pieceRooms spares tests that read tens of thousands of shards a new buffer for each.
+var pieceRooms = sync.Pool{New: func() any { return new([PieceRoom]byte) }}
+
 func readShard(d *disk, id ID, shard uint8, from, to int64) ([]byte, error) {
 	r, err := d.open(id, shard, from, to)
 	if err != nil {
 		return nil, err
 	}
 	var out []byte
-	buf := make([]byte, PieceRoom)
+	buf := pieceRooms.Get().(*[PieceRoom]byte)
+	defer pieceRooms.Put(buf)
 	for {
-		b, err := r.Next(buf)
+		b, err := r.Next(buf[:])
 		if errors.Is(err, io.EOF) {
 			return out, r.Close()
 		}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -166,8 +167,10 @@ func TestAnAccountHasALimitedNumberOfMetrics(t *testing.T) {
 		s.Name = fmt.Sprint(i)
 		all = append(all, Point{Series: s, Time: began.Unix(), Set: Sampled([]Value{{1, 1}})})
 	}
-	if err := w.nodes["a"].Put(t.Context(), all); err != nil {
-		t.Fatal(err)
+	for some := range slices.Chunk(all, 1000) { // the most that a request has
+		if err := w.nodes["a"].Put(t.Context(), some); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if err := w.put("a", began, 1); err != ErrTooMany {
 		t.Errorf("got %v", err)

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"testing"
@@ -119,6 +120,12 @@ func TestFlowLogsCountIPv6(t *testing.T) {
 	w.Six(1) // while the log is there
 	w.Assign(client, server)
 	for _, g := range []*guest{a, b} {
+		eventually(t, func() error { // the node may know of the VPC's range before it knows of the addresses
+			if len(g.leaseSix().Options.OneIANA().Options.Addresses()) == 0 {
+				return errors.New("DHCPv6 has no address for the guest")
+			}
+			return nil
+		})
 		g.configureSix()
 		g.Address = g.Six()
 	}

@@ -131,12 +131,12 @@ func startWith(t testing.TB, w *nettest.World, id fsm.NodeID, ns netns.NsHandle,
 	return n
 }
 
-// every returns the interval between checks for drift. Those of Open vSwitch start programs.
+// every returns the interval between checks for drift. A check takes 20 ms under the race detector, and those of Open vSwitch start programs.
 func every() time.Duration {
 	if switched {
-		return 300 * time.Millisecond
+		return 600 * time.Millisecond
 	}
-	return 50 * time.Millisecond
+	return 300 * time.Millisecond
 }
 
 // whereFrom answers with the VPC and the source address of a request.

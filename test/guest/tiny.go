@@ -18,6 +18,9 @@ var tinyModules = []string{"virtio_pci", "virtio_blk", "virtio_net", "ext4", "ev
 // tinyExtras are optional modules: entropy, and the device that reports a panic to the host.
 var tinyExtras = []string{"virtio_rng", "pvpanic_mmio", "pvpanic_pci"}
 
+// tinyShortcuts save a quarter of an emulated boot. They give up the kernel's hardening, which an image for tests does not need.
+const tinyShortcuts = " mitigations=off cryptomgr.notests init_on_alloc=0 nokaslr audit=0"
+
 // tinyPackages includes the libraries of dropbear. busybox is static.
 func tinyPackages(ctx context.Context, apt packager) ([]string, error) {
 	names, err := apt.kernel(ctx)
@@ -57,7 +60,7 @@ func buildTiny(ctx context.Context, w *workshop, out string) error {
 	if err != nil {
 		return err
 	}
-	d := disk{kernel: vmlinuz, initrd: w.path("initrd"), cmdline: w.apt.cmdline(), root: w.path("root"), espMiB: mibFor(size, 8) + 2, rootMiB: 32}
+	d := disk{kernel: vmlinuz, initrd: w.path("initrd"), cmdline: w.apt.cmdline() + tinyShortcuts, root: w.path("root"), espMiB: mibFor(size, 8) + 2, rootMiB: 32}
 	if w.apt.signed {
 		d.espMiB += 6
 	}

@@ -44,11 +44,12 @@ check 'generated code is up to date' go run ./awsd/gen -check
 check 'the lists of tables are up to date' go run ./fsm/gen -check
 check 'docs/api.md is up to date' go run ./test/apidoc -check
 check 'the web console' console/check.sh
-check 'go vet' go vet ./...
-check staticcheck go tool -modfile=.ci/tools.mod staticcheck ./...
-# The man pages' command and the nightly tests are built with tags.
-check 'go vet with tags' go vet -tags=manual,nightly,iommu ./cmd/hive ./test ./vm
-check 'staticcheck with tags' go tool -modfile=.ci/tools.mod staticcheck -tags=manual,nightly ./cmd/hive ./test
+# These tags only add tests. The tag of the man pages' command replaces a file.
+tests=-tags=nightly,iommu,clients
+check 'go vet' go vet $tests ./...
+check staticcheck go tool -modfile=.ci/tools.mod staticcheck $tests ./...
+check 'go vet of the manual' go vet -tags=manual ./cmd/hive
+check 'staticcheck of the manual' go tool -modfile=.ci/tools.mod staticcheck -tags=manual ./cmd/hive
 check govulncheck vulnerabilities
 
 if ((${#failed[@]})); then
