@@ -96,19 +96,38 @@ func (t *blockTable) warm(ctx context.Context, b *bench, cell blockCell) error {
 	return nil
 }
 
-// fioAnswer has the fields of fio's JSON output that the table needs.
-type fioAnswer struct {
-	Jobs []struct {
-		Error       int
-		Read, Write struct {
-			IOPS     float64 `json:"iops"`
-			Bytes    float64 `json:"bw_bytes"`
-			Total    int64   `json:"total_ios"`
-			Complete struct {
-				Percentile map[string]float64 `json:"percentile"`
-			} `json:"clat_ns"`
+// fioSide has the fields of fio's JSON output that the tables need, for reads or for writes.
+type fioSide struct {
+	IOPS     float64 `json:"iops"`
+	Bytes    float64 `json:"bw_bytes"`
+	Total    int64   `json:"total_ios"`
+	Complete struct {
+		Percentile map[string]float64 `json:"percentile"`
+	} `json:"clat_ns"`
+}
+
+// parseFio returns the results of a job that either reads or writes.
+func parseFio(raw []byte) (fioSide, error) {
+	var a struct {
+		Jobs []struct {
+			Error       int
+			Read, Write fioSide
 		}
 	}
+	if err := json.Unmarshal(raw, &a); err != nil {
+		return fioSide{}, fmt.Errorf("fio's answer: %w: %s", err, raw)
+	}
+	if len(a.Jobs) != 1 || a.Jobs[0].Error != 0 {
+		return fioSide{}, fmt.Errorf("fio's answer: %s", raw)
+	}
+	side := a.Jobs[0].Read
+	if side.Total == 0 {
+		side = a.Jobs[0].Write
+	}
+	if side.Total == 0 {
+		return fioSide{}, fmt.Errorf("fio made no request: %s", raw)
+	}
+	return side, nil
 }
 
 // fio runs one load on a server for the given time. 0 means once over the device.
@@ -146,19 +165,9 @@ func (s blockRunning) fio(ctx context.Context, b *bench, cell blockCell, long ti
 }
 
 func (s blockRunning) row(raw []byte, spent time.Duration) (blockRow, error) {
-	var a fioAnswer
-	if err := json.Unmarshal(raw, &a); err != nil {
-		return blockRow{}, fmt.Errorf("fio's answer: %w", err)
-	}
-	if len(a.Jobs) != 1 || a.Jobs[0].Error != 0 {
-		return blockRow{}, fmt.Errorf("fio's answer: %s", raw)
-	}
-	side := a.Jobs[0].Read
-	if side.Total == 0 {
-		side = a.Jobs[0].Write
-	}
-	if side.Total == 0 {
-		return blockRow{}, fmt.Errorf("fio made no request: %s", raw)
+	side, err := parseFio(raw)
+	if err != nil {
+		return blockRow{}, err
 	}
 	var weight row
 	if err := weight.memory(s.procs); err != nil {

@@ -15,7 +15,7 @@ import (
 // share of a daemon's memory.
 func (b *bench) guests(ctx context.Context) (err error) {
 	fmt.Fprintf(b.out, "\n### Instances\n\n")
-	l, err := b.lab(ctx, filepath.Join(b.dir, "g"))
+	l, err := b.lab(ctx, filepath.Join(b.dir, "g"), 3)
 	if reason := notHere(""); errors.As(err, &reason) {
 		fmt.Fprintf(b.out, "Not measured: %s.\n", reason)
 		return nil

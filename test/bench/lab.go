@@ -31,11 +31,12 @@ const (
 // guestTime is the time limit for any single step of a guest. It allows for a busy host without KVM.
 const guestTime = 4 * time.Minute
 
-// lab is a cluster of three real nodes that runs instances.
+// lab is a cluster of real nodes that runs instances.
 type lab struct {
 	*rig.Cluster
 	dir     string
-	disk    string // qcow2 file of the tiny image
+	disk    string // file to import: the tiny image, unless the caller sets another
+	kind    string // instance type
 	keyFile string
 	api     *client
 	vpc     string // VPC of the instances
@@ -43,7 +44,7 @@ type lab struct {
 }
 
 // lab forms the cluster. If guests cannot run on this host, the error is a notHere.
-func (b *bench) lab(ctx context.Context, dir string) (_ *lab, err error) {
+func (b *bench) lab(ctx context.Context, dir string, nodes int) (_ *lab, err error) {
 	if os.Geteuid() != 0 {
 		return nil, notHere("guests need root, for taps and network namespaces")
 	}
@@ -52,7 +53,7 @@ func (b *bench) lab(ctx context.Context, dir string) (_ *lab, err error) {
 			return nil, notHere("there is no " + program + " here")
 		}
 	}
-	l := &lab{dir: dir, running: map[string]bool{}}
+	l := &lab{dir: dir, kind: "t2.nano", running: map[string]bool{}}
 	if l.disk, err = tinyDisk(ctx); err != nil {
 		return nil, notHere(fmt.Sprintf("the guests' image cannot be built here: %v", err))
 	}
@@ -63,7 +64,7 @@ func (b *bench) lab(ctx context.Context, dir string) (_ *lab, err error) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
 	}
-	if l.Cluster, err = rig.Form(ctx, rig.Options{Bin: bin, Dir: dir, Nodes: 3}); err != nil {
+	if l.Cluster, err = rig.Form(ctx, rig.Options{Bin: bin, Dir: dir, Nodes: nodes}); err != nil {
 		return nil, err
 	}
 	if err := l.prepare(ctx); err != nil {
@@ -86,12 +87,8 @@ func tinyDisk(ctx context.Context) (string, error) {
 // prepare creates the key and checks that the nodes can run guests.
 func (l *lab) prepare(ctx context.Context) error {
 	for _, n := range l.Nodes {
-		s, err := n.Status(ctx)
-		if err != nil {
+		if err := runsGuests(ctx, n); err != nil {
 			return err
-		}
-		if s.Guests == nil || s.Guests.Network != "" {
-			return notHere(fmt.Sprintf("%s cannot run guests: %+v", n.Name, s.Guests))
 		}
 	}
 	l.api = clients(1, strings.TrimPrefix(l.Nodes[0].Endpoint(), "http://"), credentials{rig.Region, l.AccessKey, l.Secret})[0]
@@ -103,6 +100,27 @@ func (l *lab) prepare(ctx context.Context) error {
 	}
 	l.keyFile = filepath.Join(l.dir, "key")
 	return os.WriteFile(l.keyFile, []byte(strings.TrimSpace(made.Material)+"\n"), 0o600)
+}
+
+// runsGuests waits for a node's agent, which starts after the node has begun to serve.
+func runsGuests(ctx context.Context, n *rig.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, guestTime)
+	defer cancel()
+	var guests *admin.Guests
+	err := rig.Await(ctx, "the agent of "+n.Name, func(ctx context.Context) error {
+		s, err := n.Status(ctx)
+		if err != nil {
+			return err
+		}
+		if guests = s.Guests; guests == nil || guests.Network == "" && guests.VCPUs == 0 {
+			return errors.New("the node has no capacity for instances")
+		}
+		return nil
+	})
+	if err == nil && guests.Network != "" {
+		return notHere(fmt.Sprintf("%s cannot run guests: %s", n.Name, guests.Network))
+	}
+	return err
 }
 
 func (l *lab) procs() (all []rig.Proc) {
@@ -148,6 +166,16 @@ func (l *lab) importImage(ctx context.Context, name, mode string) (made imported
 	return made, json.Unmarshal(out, &made)
 }
 
+// hasCopies checks that every node has a copy of a volume's log.
+func (l *lab) hasCopies(volume string) error {
+	for _, n := range l.Nodes {
+		if _, err := os.Stat(filepath.Join(n.Dir, "ebs", volume)); err != nil {
+			return fmt.Errorf("%s has no copy of the log: %w", n.Name, err)
+		}
+	}
+	return nil
+}
+
 // instance is an instance in EC2's descriptions.
 type instance struct {
 	ID      string `xml:"instanceId"`
@@ -175,7 +203,7 @@ func (l *lab) begin(image string, params ...string) (instance, error) {
 	var out struct {
 		Instances []instance `xml:"instancesSet>item"`
 	}
-	params = append(params, "ImageId", image, "InstanceType", "t2.nano", "KeyName", "bench", "MinCount", "1", "MaxCount", "1")
+	params = append(params, "ImageId", image, "InstanceType", l.kind, "KeyName", "bench", "MinCount", "1", "MaxCount", "1")
 	if err := l.ec2("RunInstances", &out, params...); err != nil {
 		return instance{}, err
 	}
@@ -255,16 +283,22 @@ func (l *lab) login(ctx context.Context, id string) error {
 		if err := l.greets(ctx, n, id); err != nil {
 			return err
 		}
-		cmd := exec.CommandContext(ctx, "ssh", "-F", "none", "-i", l.keyFile, "-o", "IdentitiesOnly=yes", "-o", "BatchMode=yes", "-o", "LogLevel=ERROR",
-			"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "ConnectTimeout=20",
-			"-o", fmt.Sprintf("ProxyCommand=%s instance connect %%h --hive-dir %s", n.Bin, n.Dir), "root@"+id, "true")
-		cmd.WaitDelay = time.Second // the proxy may keep the pipes open
-		out, err := cmd.CombinedOutput()
+		out, err := l.ssh(ctx, id, "true").CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("ssh: %w\n%s", err, out)
 		}
 		return nil
 	})
+}
+
+// ssh returns the process that runs a command in a guest, as root.
+func (l *lab) ssh(ctx context.Context, id, command string) *exec.Cmd {
+	n := l.Nodes[0]
+	cmd := exec.CommandContext(ctx, "ssh", "-F", "none", "-i", l.keyFile, "-o", "IdentitiesOnly=yes", "-o", "BatchMode=yes", "-o", "LogLevel=ERROR",
+		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "ConnectTimeout=20",
+		"-o", fmt.Sprintf("ProxyCommand=%s instance connect %%h --hive-dir %s", n.Bin, n.Dir), "root@"+id, command)
+	cmd.WaitDelay = time.Second // the proxy may keep the pipes open
+	return cmd
 }
 
 // greets reads the greeting of a guest's SSH server. While a guest boots it does not answer, and TCP retransmits at
@@ -328,13 +362,13 @@ func (l *lab) terminate(ctx context.Context) error {
 	})
 }
 
-// killGuests kills guests that are left after an unclean end of the cluster.
-func (l *lab) killGuests() error {
+// emulators returns the command lines of the cluster's guests, by pid.
+func (l *lab) emulators() (map[int][]string, error) {
 	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var errs []error
+	found := map[int][]string{}
 	for _, file := range files {
 		raw, err := os.ReadFile(file)
 		if err != nil || !bytes.Contains(raw, []byte("qemu-system")) || !bytes.Contains(raw, []byte(l.dir+"/node")) {
@@ -342,8 +376,18 @@ func (l *lab) killGuests() error {
 		}
 		var pid int
 		if _, err := fmt.Sscanf(file, "/proc/%d/", &pid); err != nil {
-			return err
+			return nil, err
 		}
+		found[pid] = strings.Split(strings.TrimSuffix(string(raw), "\x00"), "\x00")
+	}
+	return found, nil
+}
+
+// killGuests kills guests that are left after an unclean end of the cluster.
+func (l *lab) killGuests() error {
+	left, err := l.emulators()
+	errs := []error{err}
+	for pid := range left {
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
 			errs = append(errs, err)
 		}

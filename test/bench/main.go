@@ -26,7 +26,10 @@ type plan struct {
 	failures int           // number of leaders to kill
 
 	blockCell time.Duration // measuring time of each row and run for block servers
-	blockRuns int           // number of runs, of which the table has the median
+	blockRuns int           // number of runs, also inside a guest, of which the table has the median
+
+	guestFio     time.Duration // measuring time of each run of fio inside a guest
+	guestPgbench time.Duration // likewise of pgbench, in whole seconds
 
 	users int           // number in one account
 	crowd time.Duration // time limit for creating them
@@ -38,9 +41,11 @@ type plan struct {
 
 var (
 	full = plan{cell: 2500 * time.Millisecond, objects: 10_000, fill: 25 * time.Second, failures: 5,
-		blockCell: 800 * time.Millisecond, blockRuns: 3, users: 100_000, crowd: 4 * time.Minute, boots: 3, boot: 2 * time.Minute, settle: 500 * time.Millisecond}
+		blockCell: 800 * time.Millisecond, blockRuns: 3, guestFio: 3 * time.Second, guestPgbench: 5 * time.Second,
+		users: 100_000, crowd: 4 * time.Minute, boots: 3, boot: 2 * time.Minute, settle: 500 * time.Millisecond}
 	quick = plan{cell: 400 * time.Millisecond, objects: 2_000, fill: 6 * time.Second, failures: 1,
-		blockCell: 300 * time.Millisecond, blockRuns: 1, users: 5_000, crowd: 20 * time.Second, boots: 1, settle: 200 * time.Millisecond}
+		blockCell: 300 * time.Millisecond, blockRuns: 1, guestFio: time.Second, guestPgbench: time.Second,
+		users: 5_000, crowd: 20 * time.Second, boots: 1, settle: 200 * time.Millisecond}
 )
 
 func main() {
@@ -56,7 +61,7 @@ func main() {
 	bin := flag.String("bin", "bin/hive", "the program")
 	short := flag.Bool("quick", false, "less of everything")
 	nodes := flag.String("nodes", "1,3", "sizes of the clusters")
-	tables := flag.String("tables", "cluster,iam,nbd,guests", "what to measure: cluster (with the host's limits), iam, nbd, guests")
+	tables := flag.String("tables", "cluster,iam,nbd,inguest,guests", "what to measure: cluster (with the host's limits), iam, nbd, inguest, guests")
 	servers := flag.String("servers", "", "the block servers whose names contain this")
 	cell := flag.Duration("cell", 0, "measuring time of each row of the table cluster; 2.5s, or 0.4s with -quick")
 	steps := flag.String("steps", "", "the steps of the table cluster to measure, all by default: idle, small, medium, large, deletes (after small), proposals, failovers")
@@ -134,6 +139,11 @@ func (b *bench) tables(ctx context.Context) error {
 	if slices.Contains(b.only, "nbd") {
 		if err := b.blocks(ctx); err != nil {
 			return fmt.Errorf("block servers: %w", err)
+		}
+	}
+	if slices.Contains(b.only, "inguest") {
+		if err := b.inGuest(ctx); err != nil {
+			return fmt.Errorf("inside a guest: %w", err)
 		}
 	}
 	if slices.Contains(b.only, "guests") {

@@ -97,7 +97,7 @@ func startEngine(ctx context.Context, dir string, encrypted bool) (*blockProcess
 // only while an instance has them, so it starts a guest that does not use the volume after booting. The result
 // excludes the guest's processor time and includes the daemons' work for the cluster.
 func startReplicated(ctx context.Context, b *bench, dir string) (_ *blockProcess, err error) {
-	l, err := b.lab(ctx, filepath.Join(dir, "r"))
+	l, err := b.lab(ctx, filepath.Join(dir, "r"), 3)
 	if err != nil {
 		return nil, err
 	}
@@ -124,10 +124,8 @@ func startReplicated(ctx context.Context, b *bench, dir string) (_ *blockProcess
 	if volume == "" {
 		return nil, fmt.Errorf("%s has no volume at /dev/sdf", m.ID)
 	}
-	for _, n := range l.Nodes {
-		if _, err := os.Stat(filepath.Join(n.Dir, "ebs", volume)); err != nil {
-			return nil, fmt.Errorf("%s has no copy of the log: %w", n.Name, err)
-		}
+	if err := l.hasCopies(volume); err != nil {
+		return nil, err
 	}
 	node, err := l.nodeOf(ctx, m.ID)
 	if err != nil {

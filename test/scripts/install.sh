@@ -75,6 +75,8 @@ case $target in
     if [ "$(id -u)" -eq 0 ]; then
       need 'command -v fio' fio
       need 'command -v ovs-vswitchd && command -v ovs-vsctl' openvswitch-switch
+      need 'ls /usr/lib/postgresql/*/bin/pgbench' postgresql # the benchmark starts its own; its service is not used
+      need 'command -v unshare && command -v setpriv' util-linux
       need 'command -v nbdkit' nbdkit
       need 'command -v qemu-nbd' qemu-utils
     fi
