@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -123,46 +124,65 @@ func (g *inGuestBench) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for i, name := range []string{"guest, Hive, 1 copy", "guest, Hive, 3 copies"} {
-		if err := g.addInstance(ctx, name, g.labs[i], box); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+	ids := make([]string, len(g.labs))
+	for i, l := range g.labs { // the guests boot side by side, for the time of the run
+		if ids[i], err = launchToolbox(ctx, l, box); err != nil {
+			return err
 		}
 	}
 	if err := g.addReferences(ctx, box, dir); err != nil {
 		return err
 	}
-	for _, p := range g.places {
-		if err := p.prepare(ctx); err != nil {
-			return fmt.Errorf("%s: %w", p.name, err)
+	for i, name := range []string{"guest, Hive, 1 copy", "guest, Hive, 3 copies"} {
+		if err := g.addInstance(ctx, name, g.labs[i], ids[i], box); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
+	}
+	errs := make([]error, len(g.places))
+	var all sync.WaitGroup
+	for i, p := range g.places {
+		all.Go(func() {
+			if err := p.prepare(ctx); err != nil {
+				errs[i] = fmt.Errorf("%s: %w", p.name, err)
+			}
+		})
+	}
+	all.Wait()
+	if err := errors.Join(errs...); err != nil {
+		return err
 	}
 	return g.rest(ctx, g.labs...)
 }
 
-// addInstance launches the toolbox with two empty volumes.
-func (g *inGuestBench) addInstance(ctx context.Context, name string, l *lab, box *toolbox) error {
+// guestDevices are the volumes for fio and for PostgreSQL.
+var guestDevices = []string{"/dev/sdf", "/dev/sdg"}
+
+// launchToolbox launches an instance of the toolbox with empty volumes, and returns its id.
+func launchToolbox(ctx context.Context, l *lab, box *toolbox) (string, error) {
 	l.disk, l.kind = box.disk, guestKind
 	image, err := l.importImage(ctx, "toolbox", bios)
 	if err != nil {
-		return err
+		return "", err
 	}
-	devices := []string{"/dev/sdf", "/dev/sdg"}
 	var params []string
-	for i, device := range devices {
+	for i, device := range guestDevices {
 		mapping := fmt.Sprint("BlockDeviceMapping.", i+1)
 		params = append(params, mapping+".DeviceName", device, mapping+".Ebs.VolumeSize", fmt.Sprint(guestVolumeGiB))
 	}
 	m, err := l.launch(ctx, image.ID, params...)
+	return m.ID, err
+}
+
+// addInstance adds an instance as a place, once it has booted.
+func (g *inGuestBench) addInstance(ctx context.Context, name string, l *lab, id string, box *toolbox) error {
+	if err := l.login(ctx, id); err != nil {
+		return err
+	}
+	m, err := l.describe(ctx, id)
 	if err != nil {
 		return err
 	}
-	if err := l.login(ctx, m.ID); err != nil {
-		return err
-	}
-	if m, err = l.describe(ctx, m.ID); err != nil {
-		return err
-	}
-	for _, device := range devices {
+	for _, device := range guestDevices {
 		volume := m.volume(device)
 		if volume == "" {
 			return fmt.Errorf("%s has no volume at %s", m.ID, device)
@@ -181,7 +201,7 @@ func (g *inGuestBench) addInstance(ctx context.Context, name string, l *lab, box
 	return nil
 }
 
-// addReferences puts the places without Hive before the instances.
+// addReferences adds the places without Hive.
 func (g *inGuestBench) addReferences(ctx context.Context, box *toolbox, dir string) error {
 	running, err := g.labs[0].emulators()
 	if err != nil {
@@ -196,7 +216,7 @@ func (g *inGuestBench) addReferences(ctx context.Context, box *toolbox, dir stri
 	if err != nil {
 		return fmt.Errorf("%s: %w", rawPlace, err)
 	}
-	g.places = slices.Insert(g.places, 0, guestPlace(rawPlace, box, s))
+	g.places = append(g.places, guestPlace(rawPlace, box, s))
 	host, err := hostPlace(ctx, box, dir)
 	if err != nil {
 		return err
@@ -276,7 +296,7 @@ func (g *inGuestBench) print(loads []guestLoad, rates [][][]float64) {
 			fmt.Fprintf(g.out, " %s (%s–%s) |", digits(middle), digits(runs[0]), digits(runs[len(runs)-1]))
 			if p.name == rawPlace {
 				raw = middle
-			} else if p.lab != nil {
+			} else if p.lab != nil && raw > 0 {
 				ratios = append(ratios, digits(middle/raw))
 			}
 		}

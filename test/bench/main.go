@@ -41,7 +41,7 @@ type plan struct {
 
 var (
 	full = plan{cell: 2500 * time.Millisecond, objects: 10_000, fill: 25 * time.Second, failures: 5,
-		blockCell: 800 * time.Millisecond, blockRuns: 3, guestFio: 3 * time.Second, guestPgbench: 5 * time.Second,
+		blockCell: 800 * time.Millisecond, blockRuns: 3, guestFio: 2 * time.Second, guestPgbench: 4 * time.Second,
 		users: 100_000, crowd: 4 * time.Minute, boots: 3, boot: 2 * time.Minute, settle: 500 * time.Millisecond}
 	quick = plan{cell: 400 * time.Millisecond, objects: 2_000, fill: 6 * time.Second, failures: 1,
 		blockCell: 300 * time.Millisecond, blockRuns: 1, guestFio: time.Second, guestPgbench: time.Second,
