@@ -68,7 +68,6 @@ func (s *Service) CreateLoadBalancer(ctx context.Context, c *principal.Caller, i
 			}
 			return bad("DuplicateLoadBalancerName", "A load balancer with the same name '%s' exists, but with different settings", x.Name)
 		}
-		fsm.LoadBalancers.Save(d, x.Key(), x)
 		return s.place(d, c, &x, places)
 	})
 	if err != nil {
@@ -197,7 +196,7 @@ func (r balancerRow) zonesOut() []types.AvailabilityZone {
 		if a, ok := r.public[n.ID]; ok && !a.Lent() {
 			address.AllocationId, address.IpAddress = aws.String(string(a.ID)), aws.String(a.Public)
 		}
-		if r.Internal {
+		if r.Internal && !slices.Contains(r.Drawn, n.Subnet) { // AWS tells only a chosen address; Terraform would try to take any other away
 			address.PrivateIPv4Address = aws.String(n.Address)
 		}
 		zone := types.AvailabilityZone{SubnetId: aws.String(string(n.Subnet)), ZoneName: aws.String(r.zones[n.Subnet]), LoadBalancerAddresses: []types.LoadBalancerAddress{}}

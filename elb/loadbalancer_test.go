@@ -175,3 +175,35 @@ func TestWhatABalancerCannotBeIsRefused(t *testing.T) {
 		t.Errorf("%d interfaces were made", n)
 	}
 }
+
+func TestOnlyChosenPrivateAddressesAreTold(t *testing.T) {
+	r := newRig(t)
+	b := r.balancer("front", r.subnets[0])
+	if told := b.AvailabilityZones[0].LoadBalancerAddresses; len(told) > 0 {
+		t.Errorf("a new load balancer has %+v", told)
+	}
+	first, second := types.SubnetMapping{SubnetId: &r.subnets[0]}, types.SubnetMapping{SubnetId: &r.subnets[1]}
+	chosen := types.SubnetMapping{SubnetId: first.SubnetId, PrivateIPv4Address: aws.String("10.1.1.200")}
+	for i, step := range []struct {
+		mappings []types.SubnetMapping
+		want     string
+	}{
+		{[]types.SubnetMapping{first, second}, ""},
+		{[]types.SubnetMapping{second}, ""},
+		{[]types.SubnetMapping{chosen, second}, "10.1.1.200"},
+	} {
+		out, err := r.client.SetSubnets(t.Context(), &sdk.SetSubnetsInput{LoadBalancerArn: b.LoadBalancerArn, SubnetMappings: step.mappings})
+		if err != nil {
+			t.Fatal(err)
+		}
+		told := ""
+		for _, zone := range out.AvailabilityZones {
+			for _, a := range zone.LoadBalancerAddresses {
+				told += aws.ToString(a.PrivateIPv4Address)
+			}
+		}
+		if told != step.want {
+			t.Errorf("step %d: addresses %q, not %q", i, told, step.want)
+		}
+	}
+}

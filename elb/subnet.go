@@ -87,7 +87,7 @@ func (s *Service) findSubnets(d *fsm.Draft, c *principal.Caller, x *fsm.LoadBala
 	return bad("InvalidSubnet", "VPC %s has no internet gateway", x.VPC)
 }
 
-// place adds interfaces in subnets.
+// place adds interfaces in subnets, and saves the load balancer.
 func (s *Service) place(d *fsm.Draft, c *principal.Caller, x *fsm.LoadBalancer, places []place) error {
 	var nics []fsm.Interface
 	var allocations []string
@@ -95,7 +95,13 @@ func (s *Service) place(d *fsm.Draft, c *principal.Caller, x *fsm.LoadBalancer, 
 		nics = append(nics, fsm.Interface{Subnet: p.subnet, Address: p.address, Groups: x.Groups, Manager: string(x.ID), Description: "ELB " + x.Path()})
 		if !x.Internal {
 			allocations = append(allocations, p.allocation)
+		} else if p.address == "" {
+			x.Drawn = append(x.Drawn, p.subnet)
 		}
+	}
+	fsm.LoadBalancers.Save(d, x.Key(), *x)
+	if len(nics) == 0 {
+		return nil
 	}
 	return inOwnWords(s.cfg.Network.AddManaged(d, c, nics, allocations))
 }
@@ -156,6 +162,9 @@ func (s *Service) SetSubnets(ctx context.Context, c *principal.Caller, in *sdk.S
 				continue
 			}
 			at := slices.IndexFunc(left, func(p place) bool { return p.subnet == n.Subnet })
+			if at < 0 || left[at].address != "" {
+				x.Drawn = slices.DeleteFunc(slices.Clone(x.Drawn), func(id fsm.SubnetID) bool { return id == n.Subnet })
+			}
 			if at < 0 {
 				fsm.Interfaces.Remove(d, n.ID)
 				continue
@@ -164,9 +173,6 @@ func (s *Service) SetSubnets(ctx context.Context, c *principal.Caller, in *sdk.S
 				return unsuitable("The addresses of a load balancer in the subnet '%s' cannot be changed: remove the subnet first, and add it again", n.Subnet)
 			}
 			left = slices.Delete(left, at, at+1)
-		}
-		if len(left) == 0 {
-			return nil
 		}
 		return s.place(d, c, &x, left)
 	})

@@ -22,6 +22,7 @@ type LoadBalancer struct {
 	Attributes []Tag             `cbor:"8,keyasint,omitempty"` // that differ from the defaults, by key
 	Created    int64             `cbor:"9,keyasint"`           // Unix ms
 	Tags       []Tag             `cbor:"10,keyasint,omitempty"`
+	Drawn      []SubnetID        `cbor:"11,keyasint,omitempty"` // of an internal one: where its owner did not choose the private address
 }
 
 // Listener is a port of a load balancer.
