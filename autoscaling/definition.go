@@ -183,15 +183,24 @@ func (s *Service) checkTemplates(v *fsm.View, owner fsm.AccountID, d *definition
 			return err
 		}
 		if o.LaunchTemplateSpecification != nil {
-			if err := complete(v, owner, o.LaunchTemplateSpecification); err != nil {
+			if err := completeMixed(v, owner, o.LaunchTemplateSpecification); err != nil {
 				return err
 			}
 		}
 	}
-	return complete(v, owner, p.LaunchTemplate.LaunchTemplateSpecification)
+	return completeMixed(v, owner, p.LaunchTemplate.LaunchTemplateSpecification)
 }
 
-// complete gives a reference to a launch template its id and its name.
+// completeMixed is complete for a mixed instances policy, whose descriptions always name a version.
+func completeMixed(v *fsm.View, owner fsm.AccountID, t *types.LaunchTemplateSpecification) error {
+	if t.Version == nil {
+		t.Version = aws.String(launchtemplate.Default)
+	}
+	return complete(v, owner, t)
+}
+
+// complete gives a reference to a launch template its id and its name. As in AWS, it gets no version that it was not given: Terraform would find a
+// difference in every plan.
 func complete(v *fsm.View, owner fsm.AccountID, t *types.LaunchTemplateSpecification) error {
 	id, name := t.LaunchTemplateId, t.LaunchTemplateName
 	if id != nil {
@@ -199,10 +208,7 @@ func complete(v *fsm.View, owner fsm.AccountID, t *types.LaunchTemplateSpecifica
 	}
 	x, err := launchtemplate.Find(v, owner, id, name)
 	if err == nil {
-		if t.Version == nil {
-			t.Version = aws.String(launchtemplate.Default)
-		}
-		_, err = launchtemplate.Version(v, x, *t.Version)
+		_, err = launchtemplate.Version(v, x, aws.ToString(t.Version))
 	}
 	if err != nil {
 		return malformed(err)

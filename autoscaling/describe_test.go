@@ -1,6 +1,7 @@
 package autoscaling
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -194,7 +195,7 @@ func TestAnUpdateReplacesWhatItNames(t *testing.T) {
 		in   *sdk.UpdateAutoScalingGroupInput
 		want string
 	}{
-		{&sdk.UpdateAutoScalingGroupInput{DefaultInstanceWarmup: aws.Int32(-1), HealthCheckGracePeriod: aws.Int32(5)}, "template $Default, mixed false, [us-test-1a us-test-1b], warm-up 0, grace 5"},
+		{&sdk.UpdateAutoScalingGroupInput{DefaultInstanceWarmup: aws.Int32(-1), HealthCheckGracePeriod: aws.Int32(5)}, "template without a version, mixed false, [us-test-1a us-test-1b], warm-up 0, grace 5"},
 		{&sdk.UpdateAutoScalingGroupInput{MixedInstancesPolicy: &types.MixedInstancesPolicy{LaunchTemplate: &types.LaunchTemplate{LaunchTemplateSpecification: spec}}}, "template , mixed true, [us-test-1a us-test-1b], warm-up 0, grace 5"},
 		{&sdk.UpdateAutoScalingGroupInput{LaunchTemplate: spec, AvailabilityZones: []string{"us-test-1b"}}, "template 1, mixed false, [us-test-1b], warm-up 0, grace 5"},
 	} {
@@ -205,7 +206,7 @@ func TestAnUpdateReplacesWhatItNames(t *testing.T) {
 		g := r.group("web")
 		version := ""
 		if g.LaunchTemplate != nil {
-			version = *g.LaunchTemplate.Version
+			version = cmp.Or(aws.ToString(g.LaunchTemplate.Version), "without a version")
 		}
 		if got := fmt.Sprintf("template %s, mixed %v, %v, warm-up %d, grace %d", version, g.MixedInstancesPolicy != nil, g.AvailabilityZones, aws.ToInt32(g.DefaultInstanceWarmup), *g.HealthCheckGracePeriod); got != step.want {
 			t.Errorf("%s, want %s", got, step.want)

@@ -298,3 +298,12 @@ func TestTerminationPolicies(t *testing.T) {
 		}
 	}
 }
+
+func TestAGroupTellsNoVersionThatItWasNotGiven(t *testing.T) {
+	r := newRig(t)
+	r.create("web", 1, 1, 1)
+	r.settle()
+	if g := r.group("web"); g.LaunchTemplate.Version != nil || *g.Instances[0].LaunchTemplate.Version != "1" {
+		t.Errorf("the group has %+v, and its instance %+v", g.LaunchTemplate, g.Instances[0].LaunchTemplate)
+	}
+}
