@@ -26,6 +26,8 @@ const (
 
 var adjustmentTypes = []string{"ChangeInCapacity", "ExactCapacity", "PercentChangeInCapacity"}
 
+var aggregationTypes = []string{"Average", "Minimum", "Maximum"}
+
 // maxSteps is how many steps a policy can have.
 const maxSteps = 20
 
@@ -47,8 +49,8 @@ func (s *Service) checkPolicy(in *sdk.PutScalingPolicyInput) error {
 	case stepwise:
 		members = append(members, "AdjustmentType", "MinAdjustmentMagnitude", "StepAdjustments", "EstimatedInstanceWarmup", "MetricAggregationType")
 		in.MetricAggregationType = cmp.Or(in.MetricAggregationType, aws.String("Average"))
-		if *in.MetricAggregationType != "Average" {
-			return invalid("The value %s for parameter MetricAggregationType is not supported: the steps go by the alarm's last value.", *in.MetricAggregationType)
+		if !slices.Contains(aggregationTypes, *in.MetricAggregationType) {
+			return invalid("Valid metric aggregation types are: %v.", aggregationTypes)
 		}
 		if err := checkSteps(in.StepAdjustments); err != nil {
 			return err

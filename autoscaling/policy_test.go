@@ -51,6 +51,7 @@ func (r *rig) setAlarm(name, state, policy string) {
 	r.T.Helper()
 	def, err := json.Marshal(cloudwatch.PutMetricAlarmInput{
 		AlarmActions: []string{policy}, Threshold: aws.Float64(50), Namespace: aws.String("Shop"), MetricName: aws.String("Load"), Statistic: cwtypes.StatisticAverage, Period: aws.Int32(60),
+		EvaluationPeriods: aws.Int32(3),
 	})
 	if err != nil {
 		r.T.Fatal(err)
@@ -112,6 +113,28 @@ func TestAlarmsHavePoliciesCarriedOut(t *testing.T) {
 	ec2test.WantCode(t, err, "ValidationError")
 }
 
+func TestStepsGoByTheAggregateOfWhatTheAlarmEvaluates(t *testing.T) {
+	for aggregation, want := range map[string]int32{"Minimum": 1, "Average": 2, "Maximum": 3} {
+		r := newRig(t)
+		r.create("web", 0, 9, 0)
+		up := r.putPolicy(&sdk.PutScalingPolicyInput{
+			PolicyName: aws.String("up"), PolicyType: aws.String(stepwise), AdjustmentType: aws.String("ExactCapacity"), MetricAggregationType: &aggregation,
+			StepAdjustments: []types.StepAdjustment{
+				{MetricIntervalLowerBound: aws.Float64(0), MetricIntervalUpperBound: aws.Float64(10), ScalingAdjustment: aws.Int32(1)},
+				{MetricIntervalLowerBound: aws.Float64(10), MetricIntervalUpperBound: aws.Float64(30), ScalingAdjustment: aws.Int32(2)},
+				{MetricIntervalLowerBound: aws.Float64(30), ScalingAdjustment: aws.Int32(3)},
+			},
+		})
+		r.values = []float64{55, 90, 56, 0} // the last one is older than the alarm's three periods
+		r.setAlarm("busy", "ALARM", up)
+		r.Pass(5 * time.Minute)
+		r.settle()
+		if got := *r.group("web").DesiredCapacity; got != want {
+			t.Errorf("%s: %d instances, not %d", aggregation, got, want)
+		}
+	}
+}
+
 func TestAGroupTracksATarget(t *testing.T) {
 	r := newRig(t)
 	r.create("web", 1, 6, 2)
@@ -141,10 +164,11 @@ func TestAGroupTracksATarget(t *testing.T) {
 		t.Error(got)
 	}
 	for what, in := range map[string]*sdk.PutScalingPolicyInput{
-		"steps that overlap": {PolicyType: aws.String(stepwise), AdjustmentType: aws.String("ChangeInCapacity"), StepAdjustments: []types.StepAdjustment{{ScalingAdjustment: aws.Int32(1)}, {ScalingAdjustment: aws.Int32(2)}}},
-		"no target":          {PolicyType: aws.String(tracking)},
-		"no adjustment":      {AdjustmentType: aws.String("ChangeInCapacity")},
-		"another type":       {PolicyType: aws.String("PredictiveScaling")},
+		"steps that overlap":  {PolicyType: aws.String(stepwise), AdjustmentType: aws.String("ChangeInCapacity"), StepAdjustments: []types.StepAdjustment{{ScalingAdjustment: aws.Int32(1)}, {ScalingAdjustment: aws.Int32(2)}}},
+		"another aggregation": {PolicyType: aws.String(stepwise), AdjustmentType: aws.String("ChangeInCapacity"), MetricAggregationType: aws.String("Sum"), StepAdjustments: []types.StepAdjustment{{ScalingAdjustment: aws.Int32(1)}}},
+		"no target":           {PolicyType: aws.String(tracking)},
+		"no adjustment":       {AdjustmentType: aws.String("ChangeInCapacity")},
+		"another type":        {PolicyType: aws.String("PredictiveScaling")},
 	} {
 		in.AutoScalingGroupName, in.PolicyName = aws.String("web"), aws.String("x")
 		_, err := r.client.PutScalingPolicy(t.Context(), in)

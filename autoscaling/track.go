@@ -54,7 +54,7 @@ func checkTarget(t *types.TargetTrackingConfiguration) error {
 	case (t.PredefinedMetricSpecification == nil) == (t.CustomizedMetricSpecification == nil):
 		return invalid("Exactly one of PredefinedMetricSpecification or CustomizedMetricSpecification must be specified.")
 	case t.PredefinedMetricSpecification != nil && averages[t.PredefinedMetricSpecification.PredefinedMetricType] == "":
-		return invalid("The predefined metric type %s is not supported: there are no load balancers.", t.PredefinedMetricSpecification.PredefinedMetricType)
+		return invalid("The predefined metric type %s is not supported: there are no application load balancers.", t.PredefinedMetricSpecification.PredefinedMetricType)
 	case t.CustomizedMetricSpecification != nil:
 		_, err := customQueries(t.CustomizedMetricSpecification)
 		return err
@@ -109,19 +109,31 @@ func (a *alarm) calls(arn string) bool {
 	return !a.Quiet && slices.Contains(map[string][]string{"ALARM": a.def.AlarmActions, "OK": a.def.OKActions, "INSUFFICIENT_DATA": a.def.InsufficientDataActions}[a.State], arn)
 }
 
-// latest returns the last value of an alarm's metric.
-func (s *Service) latest(ctx context.Context, a *alarm) (float64, bool, error) {
+// latest returns the average, the minimum or the maximum of the last values of an alarm's metric: of as many as the alarm evaluates.
+func (s *Service) latest(ctx context.Context, a *alarm, aggregation string) (float64, bool, error) {
 	queries, d := a.def.Metrics, &a.def
 	if len(queries) == 0 {
 		queries = []cwtypes.MetricDataQuery{{Id: aws.String("m1"), MetricStat: &cwtypes.MetricStat{
 			Metric: &cwtypes.Metric{Namespace: d.Namespace, MetricName: d.MetricName, Dimensions: d.Dimensions}, Period: d.Period, Stat: cmp.Or(given(string(d.Statistic)), d.ExtendedStatistic), Unit: d.Unit,
 		}}}
 	}
-	values, err := s.values(ctx, a.Account, queries, max(recent, 3*time.Duration(aws.ToInt32(d.Period))*time.Second))
+	periods := max(int(aws.ToInt32(d.EvaluationPeriods)), 1)
+	values, err := s.values(ctx, a.Account, queries, max(recent, time.Duration(periods+2)*time.Duration(aws.ToInt32(d.Period))*time.Second))
 	if err != nil || len(values) == 0 || len(values[0]) == 0 {
 		return 0, false, err
 	}
-	return values[0][0], true, nil
+	last := values[0][:min(periods, len(values[0]))]
+	switch aggregation {
+	case "Minimum":
+		return slices.Min(last), true, nil
+	case "Maximum":
+		return slices.Max(last), true, nil
+	}
+	sum := 0.0
+	for _, value := range last {
+		sum += value
+	}
+	return sum / float64(len(last)), true, nil
 }
 
 // values returns what queries find in the time up to now, the newest value first.
@@ -258,7 +270,7 @@ const alarmed = "AlarmNotification"
 func (s *Service) answer(ctx context.Context, p *fsm.ScalingPart, x *sdk.PutScalingPolicyInput, a *alarm) error {
 	breach := 0.0
 	if *x.PolicyType == stepwise {
-		value, ok, err := s.latest(ctx, a)
+		value, ok, err := s.latest(ctx, a, aws.ToString(x.MetricAggregationType))
 		if err != nil || !ok || a.def.Threshold == nil {
 			return err
 		}
