@@ -55,7 +55,7 @@ func groupAttributes() []attribute {
 	return []attribute{
 		{key: "deregistration_delay.connection_termination.enabled", usual: no},
 		{key: deregistrationTime, usual: "300", most: 3600},
-		{key: "load_balancing.cross_zone.enabled", usual: "use_load_balancer_configuration"},
+		{key: fsm.CrossZone, usual: "use_load_balancer_configuration", words: []string{yes, no, "use_load_balancer_configuration"}},
 		{key: "preserve_client_ip.enabled", usual: yes},
 		{key: "proxy_protocol_v2.enabled", usual: no},
 		{key: "stickiness.enabled", usual: no},

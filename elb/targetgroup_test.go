@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
 	"hive/ec2/ec2test"
+	"hive/fsm"
 )
 
 func TestHealthChecksHaveTheDefaultsOfTheirProtocol(t *testing.T) {
@@ -98,7 +99,7 @@ func TestAttributesHaveAWSDefaults(t *testing.T) {
 	for _, x := range [][3]string{
 		{"deregistration_delay.timeout_seconds", "3600", ""}, {"deregistration_delay.timeout_seconds", "3601", "ValidationError"}, {"stickiness.enabled", "true", "InvalidConfigurationRequest"},
 		{"preserve_client_ip.enabled", "true", ""}, {"preserve_client_ip.enabled", "false", "InvalidConfigurationRequest"}, {"proxy_protocol_v2.enabled", "true", "InvalidConfigurationRequest"},
-		{"slow_start.duration_seconds", "30", "ValidationError"},
+		{"slow_start.duration_seconds", "30", "ValidationError"}, {fsm.CrossZone, "true", ""}, {fsm.CrossZone, "maybe", "ValidationError"}, {fsm.CrossZone, "use_load_balancer_configuration", ""},
 	} {
 		err := change(x[0], x[1])
 		ec2test.WantCode(t, err, x[2])

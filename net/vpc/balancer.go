@@ -110,12 +110,13 @@ func (x *network) readBalancers(v *fsm.View) {
 			}
 			name.Addresses = append(name.Addresses, address)
 			x.endpoints = append(x.endpoints, endpointPort{id: n.ID, address: address, groups: n.Groups, balances: true})
-			zone := ""
-			if subnet, ok := fsm.Subnets.Get(v, n.Subnet); ok && fsm.AttributeOf(b.Attributes, fsm.CrossZone) != "true" {
-				zone = subnet.Zone
-			}
+			subnet, _ := fsm.Subnets.Get(v, n.Subnet)
 			for _, l := range b.Listeners {
 				group, _ := fsm.TargetGroups.Get(v, l.Group)
+				zone := subnet.Zone
+				if cmp.Or(fsm.AttributeOf(group.Attributes, fsm.CrossZone), fsm.AttributeOf(b.Attributes, fsm.CrossZone)) == "true" {
+					zone = ""
+				}
 				targets := x.targetsOf(v, group, zone, at)
 				for _, protocol := range transports[l.Protocol] {
 					x.listeners = append(x.listeners, listener{address, protocol, l.Port, targets})
