@@ -88,13 +88,13 @@ func TestASuspendedProcessDoesNothing(t *testing.T) {
 	if g := r.group("web"); len(g.Instances) != 1 || *g.SuspendedProcesses[0].ProcessName != "Launch" || !strings.HasPrefix(*g.SuspendedProcesses[0].SuspensionReason, "User suspended at ") {
 		t.Errorf("%+v", g)
 	}
-	measure := &sdk.EnableMetricsCollectionInput{AutoScalingGroupName: web, Granularity: aws.String("1Minute"), Metrics: []string{"GroupDesiredCapacity", "GroupInServiceInstances", "GroupTotalInstances"}}
+	measure := &sdk.EnableMetricsCollectionInput{AutoScalingGroupName: web, Granularity: aws.String("1Minute"), Metrics: []string{"GroupDesiredCapacity", "GroupInServiceInstances", "GroupTotalCapacity", "GroupTotalInstances"}}
 	if _, err := r.client.EnableMetricsCollection(ctx, measure); err != nil {
 		t.Fatal(err)
 	}
 	r.Pass(judgeEvery)
 	r.settle()
-	if r.sizes != "web map[GroupDesiredCapacity:2 GroupInServiceInstances:1 GroupTotalInstances:1]" {
+	if r.sizes != "web map[GroupDesiredCapacity:2 GroupInServiceInstances:1 GroupTotalCapacity:1 GroupTotalInstances:1]" {
 		t.Errorf("metrics: %s", r.sizes)
 	}
 	if _, err := r.client.ResumeProcesses(ctx, &sdk.ResumeProcessesInput{AutoScalingGroupName: web}); err != nil {

@@ -24,8 +24,11 @@ const (
 )
 
 var (
-	processes           = []string{"AZRebalance", "AddToLoadBalancer", alarmed, checking, "InstanceRefresh", launching, replacing, "ScheduledActions", ending}
-	metrics             = []string{"GroupMinSize", "GroupMaxSize", "GroupDesiredCapacity", "GroupInServiceInstances", "GroupPendingInstances", "GroupStandbyInstances", "GroupTerminatingInstances", "GroupTotalInstances"}
+	processes = []string{"AZRebalance", "AddToLoadBalancer", alarmed, checking, "InstanceRefresh", launching, replacing, "ScheduledActions", ending}
+	metrics   = []string{
+		"GroupMinSize", "GroupMaxSize", "GroupDesiredCapacity", "GroupInServiceInstances", "GroupPendingInstances", "GroupStandbyInstances", "GroupTerminatingInstances", "GroupTotalInstances",
+		"GroupInServiceCapacity", "GroupPendingCapacity", "GroupStandbyCapacity", "GroupTerminatingCapacity", "GroupTotalCapacity",
+	}
 	terminationPolicies = []string{"Default", "AllocationStrategy", "ClosestToNextInstanceHour", "NewestInstance", "OldestInstance", "OldestLaunchConfiguration", "OldestLaunchTemplate"}
 )
 

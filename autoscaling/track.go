@@ -259,6 +259,9 @@ func (s *Service) measure(ctx context.Context, g *fsm.ScalingGroup) error {
 	if err != nil {
 		return err
 	}
+	for _, state := range []string{"InService", "Pending", "Standby", "Terminating", "Total"} {
+		all["Group"+state+"Capacity"] = all["Group"+state+"Instances"] // every instance has the weight 1
+	}
 	maps.DeleteFunc(all, func(name string, _ float64) bool { return !slices.Contains(g.Metrics, name) })
 	return s.cfg.Metrics.Put(ctx, g.Account, g.Name, s.cfg.Clock(), all)
 }
