@@ -86,7 +86,7 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 		out.TerminationPolicies = []string{"Default"}
 	}
 	for _, arn := range d.TargetGroupARNs {
-		out.TrafficSources = append(out.TrafficSources, types.TrafficSourceIdentifier{Identifier: aws.String(arn), Type: aws.String("elbv2")})
+		out.TrafficSources = append(out.TrafficSources, types.TrafficSourceIdentifier{Identifier: aws.String(arn), Type: aws.String(targetGroup)})
 	}
 	for _, p := range g.Suspended {
 		out.SuspendedProcesses = append(out.SuspendedProcesses, types.SuspendedProcess{ProcessName: &p.Name, SuspensionReason: &p.Reason})

@@ -14,6 +14,10 @@ import (
 
 // CreateAutoScalingGroup creates a group. Its instances follow.
 func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Caller, in *sdk.CreateAutoScalingGroupInput) (*sdk.CreateAutoScalingGroupOutput, error) {
+	in, err := withSourcesAsTargets(*in)
+	if err != nil {
+		return nil, err
+	}
 	tags, err := s.newTags(in.Tags)
 	if err != nil {
 		return nil, err

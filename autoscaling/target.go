@@ -73,13 +73,14 @@ func (s *Service) AttachLoadBalancerTargetGroups(
 	})
 }
 
-// DetachLoadBalancerTargetGroups deregisters a group's instances from target groups.
+// DetachLoadBalancerTargetGroups deregisters a group's instances from target groups. A repeated request succeeds: in AWS it does so while the target
+// group is being removed, which takes no time here.
 func (s *Service) DetachLoadBalancerTargetGroups(
 	ctx context.Context, c *principal.Caller, in *sdk.DetachLoadBalancerTargetGroupsInput,
 ) (*sdk.DetachLoadBalancerTargetGroupsOutput, error) {
 	return &sdk.DetachLoadBalancerTargetGroupsOutput{}, s.changeTargets(ctx, c, *in.AutoScalingGroupName, func(l *look) ([]string, error) {
 		for _, arn := range in.TargetGroupARNs {
-			if !slices.Contains(l.def.TargetGroupARNs, arn) {
+			if !slices.Contains(l.def.TargetGroupARNs, arn) && !s.cfg.Targets.HasTargets(l.d.View(), l.Account, arn) {
 				return nil, invalid("Trying to remove Target Groups that are not part of the group")
 			}
 		}
@@ -133,10 +134,16 @@ func without(list, other []string) []string {
 func (s *Service) DescribeLoadBalancerTargetGroups(
 	ctx context.Context, c *principal.Caller, in *sdk.DescribeLoadBalancerTargetGroupsInput,
 ) (*sdk.DescribeLoadBalancerTargetGroupsOutput, error) {
-	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[types.LoadBalancerTargetGroupState]{
+	rows, next, err := s.targetStates(ctx, c, in, *in.AutoScalingGroupName)
+	return &sdk.DescribeLoadBalancerTargetGroupsOutput{LoadBalancerTargetGroups: rows, NextToken: next}, err
+}
+
+// targetStates returns the page of a group's target groups that a request asks for.
+func (s *Service) targetStates(ctx context.Context, c *principal.Caller, in any, group string) ([]types.LoadBalancerTargetGroupState, *string, error) {
+	return operation.List(ctx, s.steps, in, operation.Listing[types.LoadBalancerTargetGroupState]{
 		Limits: pages, Key: func(x types.LoadBalancerTargetGroupState) string { return *x.LoadBalancerTargetGroupARN },
 		Rows: func(v *fsm.View) (out []types.LoadBalancerTargetGroupState, err error) {
-			l, err := s.see(fsm.NewDraft(v), account(c), *in.AutoScalingGroupName)
+			l, err := s.see(fsm.NewDraft(v), account(c), group)
 			if err != nil {
 				return nil, err
 			}
@@ -152,5 +159,4 @@ func (s *Service) DescribeLoadBalancerTargetGroups(
 			return out, nil
 		},
 	})
-	return &sdk.DescribeLoadBalancerTargetGroupsOutput{LoadBalancerTargetGroups: rows, NextToken: next}, err
 }

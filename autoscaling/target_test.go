@@ -1,6 +1,7 @@
 package autoscaling
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/iam/actions"
 )
 
 // balance records a load balancer with a listener for a new target group in the VPC of the group's instances, and returns the target group's ARN.
@@ -94,6 +96,10 @@ func TestInstancesInServiceAreTargets(t *testing.T) {
 	if got, want := r.targets("api"), all[0]+"(draining) "+all[1]+"(draining)"; got != want {
 		t.Errorf("targets %s, want %s", got, want)
 	}
+	if _, err := r.client.DetachLoadBalancerTargetGroups(ctx, detach); err != nil {
+		t.Errorf("a repeated request: %v", err)
+	}
+	detach.TargetGroupARNs = []string{api + "0"}
 	_, err = r.client.DetachLoadBalancerTargetGroups(ctx, detach)
 	ec2test.WantCode(t, err, "ValidationError")
 	_, err = r.client.AttachLoadBalancerTargetGroups(ctx, &sdk.AttachLoadBalancerTargetGroupsInput{AutoScalingGroupName: aws.String("app"), TargetGroupARNs: []string{api + "0"}})
@@ -157,4 +163,47 @@ func TestAnUnhealthyTargetIsReplaced(t *testing.T) {
 	if cause := *r.activities("app")[1].Cause; !strings.Contains(cause, "an instance was taken out of service in response to an ELB system health check failure.") {
 		t.Errorf("cause %s", cause)
 	}
+}
+
+func TestTrafficSourcesAreTargetGroups(t *testing.T) {
+	r := newRig(t)
+	ctx, app := t.Context(), aws.String("app")
+	r.create("warm", 0, 1, 1)
+	r.settle()
+	web, api := r.balance("web"), r.balance("api")
+	create := &sdk.CreateAutoScalingGroupInput{}
+	r.create("app", 0, 1, 1, func(in *sdk.CreateAutoScalingGroupInput) {
+		in.TrafficSources, create = []types.TrafficSourceIdentifier{{Identifier: &web}}, in
+	})
+	r.settle()
+	attach := &sdk.AttachTrafficSourcesInput{AutoScalingGroupName: app, TrafficSources: []types.TrafficSourceIdentifier{{Identifier: &api, Type: aws.String("elbv2")}}}
+	if _, err := r.client.AttachTrafficSources(ctx, attach); err != nil {
+		t.Fatal(err)
+	}
+	id := ids(r.group("app"))[0]
+	if r.targets("web") != id || r.targets("api") != id {
+		t.Errorf("targets %s and %s, want %s", r.targets("web"), r.targets("api"), id)
+	}
+	if _, err := r.client.DetachTrafficSources(ctx, &sdk.DetachTrafficSourcesInput{AutoScalingGroupName: app, TrafficSources: create.TrafficSources}); err != nil {
+		t.Fatal(err)
+	}
+	out, err := r.client.DescribeTrafficSources(ctx, &sdk.DescribeTrafficSourcesInput{AutoScalingGroupName: app})
+	if err != nil || len(out.TrafficSources) != 1 || *out.TrafficSources[0].Identifier != api || *out.TrafficSources[0].State != "Added" || r.targets("web") != id+"(draining)" {
+		t.Errorf("%+v, %v; targets %s", out, err, r.targets("web"))
+	}
+
+	access := actions.New(ec2test.Region, r.Group.View).Access("autoscaling")
+	for op, in := range map[string]any{"AttachTrafficSources": attach, "CreateAutoScalingGroup": create} {
+		keys := fmt.Sprint(access(ec2test.Alice, op, in)[0])
+		if strings.Count(keys, ":targetgroup/") != 2 {
+			t.Errorf("policies for %s do not see the target group by both keys: %s", op, keys)
+		}
+	}
+
+	attach.TrafficSources[0].Type = aws.String("vpc-lattice")
+	_, err = r.client.AttachTrafficSources(ctx, attach)
+	ec2test.WantAnswer(t, "another type", err, "ValidationError", "Traffic sources of type 'vpc-lattice' are not supported: use a target group, with the type 'elbv2'.")
+	create.AutoScalingGroupName, create.TargetGroupARNs = aws.String("both"), []string{api}
+	_, err = r.client.CreateAutoScalingGroup(ctx, create)
+	ec2test.WantAnswer(t, "both lists", err, "ValidationError", "Valid requests must contain either TrafficSources or TargetGroupARNs, not both.")
 }

@@ -29,7 +29,7 @@ var answered = [...]protocol.Types{
 	{In: (*autoscaling.AttachInstancesInput)(nil), Out: (*autoscaling.AttachInstancesOutput)(nil)},
 	{In: (*autoscaling.AttachLoadBalancerTargetGroupsInput)(nil), Out: (*autoscaling.AttachLoadBalancerTargetGroupsOutput)(nil)},
 	{},
-	{},
+	{In: (*autoscaling.AttachTrafficSourcesInput)(nil), Out: (*autoscaling.AttachTrafficSourcesOutput)(nil)},
 	{In: (*autoscaling.BatchDeleteScheduledActionInput)(nil), Out: (*autoscaling.BatchDeleteScheduledActionOutput)(nil)},
 	{In: (*autoscaling.BatchPutScheduledUpdateGroupActionInput)(nil), Out: (*autoscaling.BatchPutScheduledUpdateGroupActionOutput)(nil)},
 	{In: (*autoscaling.CancelInstanceRefreshInput)(nil), Out: (*autoscaling.CancelInstanceRefreshOutput)(nil)},
@@ -65,12 +65,12 @@ var answered = [...]protocol.Types{
 	{In: (*autoscaling.DescribeScheduledActionsInput)(nil), Out: (*autoscaling.DescribeScheduledActionsOutput)(nil)},
 	{In: (*autoscaling.DescribeTagsInput)(nil), Out: (*autoscaling.DescribeTagsOutput)(nil)},
 	{In: (*autoscaling.DescribeTerminationPolicyTypesInput)(nil), Out: (*autoscaling.DescribeTerminationPolicyTypesOutput)(nil)},
-	{},
+	{In: (*autoscaling.DescribeTrafficSourcesInput)(nil), Out: (*autoscaling.DescribeTrafficSourcesOutput)(nil)},
 	{},
 	{In: (*autoscaling.DetachInstancesInput)(nil), Out: (*autoscaling.DetachInstancesOutput)(nil)},
 	{In: (*autoscaling.DetachLoadBalancerTargetGroupsInput)(nil), Out: (*autoscaling.DetachLoadBalancerTargetGroupsOutput)(nil)},
 	{},
-	{},
+	{In: (*autoscaling.DetachTrafficSourcesInput)(nil), Out: (*autoscaling.DetachTrafficSourcesOutput)(nil)},
 	{In: (*autoscaling.DisableMetricsCollectionInput)(nil), Out: (*autoscaling.DisableMetricsCollectionOutput)(nil)},
 	{In: (*autoscaling.EnableMetricsCollectionInput)(nil), Out: (*autoscaling.EnableMetricsCollectionOutput)(nil)},
 	{In: (*autoscaling.EnterStandbyInput)(nil), Out: (*autoscaling.EnterStandbyOutput)(nil)},
@@ -182,6 +182,11 @@ func Bind(svc any) protocol.Handlers {
 		AttachLoadBalancerTargetGroups(context.Context, *principal.Caller, *autoscaling.AttachLoadBalancerTargetGroupsInput) (*autoscaling.AttachLoadBalancerTargetGroupsOutput, error)
 	}); ok {
 		protocol.Bind(h, "AttachLoadBalancerTargetGroups", s.AttachLoadBalancerTargetGroups)
+	}
+	if s, ok := svc.(interface {
+		AttachTrafficSources(context.Context, *principal.Caller, *autoscaling.AttachTrafficSourcesInput) (*autoscaling.AttachTrafficSourcesOutput, error)
+	}); ok {
+		protocol.Bind(h, "AttachTrafficSources", s.AttachTrafficSources)
 	}
 	if s, ok := svc.(interface {
 		BatchDeleteScheduledAction(context.Context, *principal.Caller, *autoscaling.BatchDeleteScheduledActionInput) (*autoscaling.BatchDeleteScheduledActionOutput, error)
@@ -329,6 +334,11 @@ func Bind(svc any) protocol.Handlers {
 		protocol.Bind(h, "DescribeTerminationPolicyTypes", s.DescribeTerminationPolicyTypes)
 	}
 	if s, ok := svc.(interface {
+		DescribeTrafficSources(context.Context, *principal.Caller, *autoscaling.DescribeTrafficSourcesInput) (*autoscaling.DescribeTrafficSourcesOutput, error)
+	}); ok {
+		protocol.Bind(h, "DescribeTrafficSources", s.DescribeTrafficSources)
+	}
+	if s, ok := svc.(interface {
 		DetachInstances(context.Context, *principal.Caller, *autoscaling.DetachInstancesInput) (*autoscaling.DetachInstancesOutput, error)
 	}); ok {
 		protocol.Bind(h, "DetachInstances", s.DetachInstances)
@@ -337,6 +347,11 @@ func Bind(svc any) protocol.Handlers {
 		DetachLoadBalancerTargetGroups(context.Context, *principal.Caller, *autoscaling.DetachLoadBalancerTargetGroupsInput) (*autoscaling.DetachLoadBalancerTargetGroupsOutput, error)
 	}); ok {
 		protocol.Bind(h, "DetachLoadBalancerTargetGroups", s.DetachLoadBalancerTargetGroups)
+	}
+	if s, ok := svc.(interface {
+		DetachTrafficSources(context.Context, *principal.Caller, *autoscaling.DetachTrafficSourcesInput) (*autoscaling.DetachTrafficSourcesOutput, error)
+	}); ok {
+		protocol.Bind(h, "DetachTrafficSources", s.DetachTrafficSources)
 	}
 	if s, ok := svc.(interface {
 		DisableMetricsCollection(context.Context, *principal.Caller, *autoscaling.DisableMetricsCollectionInput) (*autoscaling.DisableMetricsCollectionOutput, error)

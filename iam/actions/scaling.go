@@ -1,6 +1,7 @@
 package actions
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -49,7 +50,12 @@ func createScalingGroup(r *request, in *autoscaling.CreateAutoScalingGroupInput)
 	for _, t := range in.Tags {
 		tags = append(tags, requestTag(aws.ToString(t.Key), aws.ToString(t.Value))...)
 	}
-	r.need(r.scalingGroup(in.AutoScalingGroupName), tags, sizeKeys(in.MinSize, in.MaxSize), key("autoscaling:targetgrouparns", in.TargetGroupARNs...), placeKeys(in.VPCZoneIdentifier))
+	var sources []string // they are target groups, so a policy that limits those holds for them too
+	for _, x := range in.TrafficSources {
+		sources = append(sources, aws.ToString(x.Identifier))
+	}
+	r.need(r.scalingGroup(in.AutoScalingGroupName), tags, sizeKeys(in.MinSize, in.MaxSize), key("autoscaling:trafficsourceidentifiers", sources...),
+		key("autoscaling:targetgrouparns", slices.Concat(in.TargetGroupARNs, sources)...), placeKeys(in.VPCZoneIdentifier))
 	r.needScaledLaunch(in.LaunchTemplate, in.MixedInstancesPolicy, in.VPCZoneIdentifier, in.PlacementGroup)
 }
 

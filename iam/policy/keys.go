@@ -143,7 +143,7 @@ rbin:Attribute/ResourceType rbin:Request/ResourceType
 
 cloudwatch:namespace cloudwatch:AlarmActions
 
-autoscaling:MaxSize autoscaling:MinSize autoscaling:TargetGroupARNs autoscaling:VPCZoneIdentifiers
+autoscaling:MaxSize autoscaling:MinSize autoscaling:TargetGroupARNs autoscaling:TrafficSourceIdentifiers autoscaling:VPCZoneIdentifiers
 
 elasticloadbalancing:CreateAction elasticloadbalancing:ListenerProtocol elasticloadbalancing:Scheme elasticloadbalancing:SecurityGroup
 elasticloadbalancing:Subnet`)
@@ -189,7 +189,7 @@ ssm:AccessRequestId ssm:AutoApprove ssm:DocumentCategories ssm:DocumentType ssm:
 ssm:SessionDocumentAccessCheck ssm:SourceInstanceARN ssm:SyncType
 
 autoscaling:CapacityReservationIds autoscaling:CapacityReservationResourceGroupArns autoscaling:ImageId autoscaling:InstanceType
-autoscaling:LaunchConfigurationName autoscaling:LoadBalancerNames autoscaling:SpotPrice autoscaling:TrafficSourceIdentifiers
+autoscaling:LaunchConfigurationName autoscaling:LoadBalancerNames autoscaling:SpotPrice
 
 elasticloadbalancing:SecurityPolicy`)
 
