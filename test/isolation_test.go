@@ -331,12 +331,15 @@ func (w *tenantWorld) look(t *testing.T, probes []probe) map[string]string {
 // volatileOps lists read operations whose answers change without any change by an account.
 var volatileOps = []string{"GetCredentialReport", "LookupEvents", "ListSnapshotBlocks", "ListChangedBlocks", "GetSnapshotBlock", "GetConsoleOutput", "GetConsoleScreenshot"}
 
-// steady removes members about use, time and the progress of health checks from a decoded answer.
+// steady removes members about use and time from a decoded answer.
 func steady(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
+		if v["Reason"] == "Elb.InitialHealthChecking" || v["Reason"] == "Target.Timeout" {
+			return "a target that does not answer" // its first checks end by themselves
+		}
 		for name, x := range v {
-			if strings.Contains(name, "LastUsed") || slices.Contains([]string{"NextToken", "Marker", "ContinuationToken", "JobCompletionDate", "JobCreationDate", "TargetHealth"}, name) {
+			if strings.Contains(name, "LastUsed") || slices.Contains([]string{"NextToken", "Marker", "ContinuationToken", "JobCompletionDate", "JobCreationDate"}, name) {
 				delete(v, name)
 				continue
 			}
