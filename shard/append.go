@@ -121,7 +121,11 @@ func (d *disk) write(r *record) (place, error) {
 	r.synced = seg.sync.position()
 	b := r.buf.frame(&r.header)
 	r.header.put(b, at{seg.nonce, seg.number, off}, r.sums)
-	if _, err := seg.f.WriteAt(b, int64(off)); err != nil {
+	write := seg.f.WriteAt
+	if streamed(r.seq, r.length) {
+		write = seg.f.WriteDirect
+	}
+	if _, err := write(b, int64(off)); err != nil {
 		return place{}, d.writeFailed(seg, err)
 	}
 	seg.end.Store(off + uint32(len(b)))

@@ -46,6 +46,7 @@ func (b *buffer) release() {
 // pools has buffers of three sizes, so that a small object does not occupy a big one.
 type pools struct {
 	small, block, band sync.Pool
+	stages             stages
 }
 
 const smallBuffer = 4 << 10

@@ -19,6 +19,8 @@ type diskPieces struct {
 	current uint32 // record whose header and table of checksums are in table
 	table   []byte
 	loaded  bool
+	stage   *stage // nil until a record is read around the page cache
+	payload []byte // of the current record, if it is in stage
 	whole   bool   // the last piece was a whole block,
 	sum     uint32 // and this is its checksum
 }
@@ -57,13 +59,14 @@ func (r *diskPieces) pinLocked(number uint32) {
 	r.pinned[number] = s
 }
 
-// Close releases the segments.
+// Close releases the segments and the stage.
 func (r *diskPieces) Close() error {
 	var errs []error
 	for _, s := range r.pinned {
 		errs = append(errs, s.drop())
 	}
-	r.pinned = nil
+	r.d.cfg.pools.stages.put(r.stage)
+	r.pinned, r.stage, r.payload = nil, nil, nil
 	return errors.Join(errs...)
 }
 
@@ -97,7 +100,9 @@ func (r *diskPieces) block(buf []byte, seq uint32, p place) ([]byte, error) {
 		return nil, io.ErrShortBuffer
 	}
 	block := buf[recordRoom : recordRoom+n]
-	if err := s.readFull(block, int64(p.off)+int64(head.payloadAt()+i*blockSize)); err != nil {
+	if r.payload != nil {
+		copy(block, r.payload[i*blockSize:])
+	} else if err := s.readFull(block, int64(p.off)+int64(head.payloadAt()+i*blockSize)); err != nil {
 		return nil, err
 	}
 	if r.sum = blockSum(r.table, i); checksum(block) != r.sum {
@@ -118,17 +123,37 @@ func (r *diskPieces) sumOf(piece []byte) uint32 {
 	return checksum(piece)
 }
 
-// load reads the header and the table of checksums of a record.
+// load reads the header and the table of checksums of a record. A streamed record comes with its payload.
 func (r *diskPieces) load(buf []byte, s *segment, seq uint32, p place) error {
-	h, table, err := s.readHeader(p.off, p.length(), buf[:recordRoom])
+	r.loaded, r.payload = false, nil
+	read, room := s.readHeader, buf[:recordRoom]
+	if r.streams(seq, p) {
+		read, room = s.readDirect, r.stage.b
+	}
+	h, b, err := read(p.off, p.length(), room)
 	if err != nil {
 		return err
 	}
 	if h.id != r.id || h.shard != r.shard || h.seq != seq {
 		return fmt.Errorf("record at %d of segment %d is another one: %w", p.off, s.number, ErrCorrupt)
 	}
-	r.table = append(r.table[:0], table...)
+	r.table = append(r.table[:0], b[:h.payloadAt()]...)
+	if len(b) > h.payloadAt() {
+		r.payload = b[h.payloadAt():]
+	}
 	r.current, r.loaded = seq, true
 	r.d.counts.read.add(1, 0)
 	return nil
+}
+
+// streams reports whether the record is read around the page cache: all of it is wanted, and there is a stage for it.
+func (r *diskPieces) streams(seq uint32, p place) bool {
+	start := int64(seq) * bandSize
+	if !streamed(seq, p.length()) || r.pos > start || r.end < start+int64(p.length()) {
+		return false
+	}
+	if r.stage == nil {
+		r.stage = r.d.cfg.pools.stages.get()
+	}
+	return r.stage != nil
 }

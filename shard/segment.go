@@ -70,7 +70,12 @@ func (s *segment) drop() error {
 // readFull reads len(b) bytes at off. It returns ErrCorrupt if the file is shorter.
 func (s *segment) readFull(b []byte, off int64) error {
 	n, err := s.f.ReadAt(b, off)
-	if n == len(b) {
+	return s.short(off, n, len(b), err)
+}
+
+// short returns the error of a read at off that gave n of the wanted bytes, or nil if it gave all.
+func (s *segment) short(off int64, n, wanted int, err error) error {
+	if n == wanted {
 		return nil
 	}
 	if err == nil || errors.Is(err, io.EOF) {
@@ -86,11 +91,29 @@ func (s *segment) readHeader(off, length uint32, room []byte) (header, []byte, e
 	if err := s.readFull(b, int64(off)); err != nil {
 		return header{}, nil, err
 	}
+	h, err := s.parseHeader(b, off, length)
+	return h, b, err
+}
+
+// readDirect is readHeader for a whole record, around the page cache. The returned bytes end with the payload.
+func (s *segment) readDirect(off, length uint32, room []byte) (header, []byte, error) {
+	want := header{length: length}
+	n := want.payloadAt() + int(length)
+	b, err := s.f.ReadDirect(room, int64(off), n)
+	if err := s.short(int64(off), len(b), n, err); err != nil {
+		return header{}, nil, err
+	}
+	h, err := s.parseHeader(b, off, length)
+	return h, b, err
+}
+
+// parseHeader verifies that b begins with the header and table of the record at off.
+func (s *segment) parseHeader(b []byte, off, length uint32) (header, error) {
 	h, err := parse(b, at{s.nonce, s.number, off})
 	if errors.Is(err, errNoRecord) || err == nil && h.length != length {
 		err = fmt.Errorf("no record at %d of segment %d: %w", off, s.number, ErrCorrupt)
 	}
-	return h, b, err
+	return h, err
 }
 
 // committer shares one fdatasync among the appends of a segment (group commit). Each append waits for a sync that began

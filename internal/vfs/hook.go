@@ -8,6 +8,8 @@ type Op struct {
 	Path string // as given; for a rename, "old -> new"
 	Off  int64  // of read and write; for truncate, the size
 	Len  int
+	// Direct is set for a read or write around the page cache.
+	Direct bool
 }
 
 // String returns the operation as it appears in golden files.
@@ -96,17 +98,31 @@ type hookedFile struct {
 }
 
 func (f hookedFile) ReadAt(p []byte, off int64) (int, error) {
-	if err := f.h.before(Op{"read", f.name, off, len(p)}); err != nil {
+	if err := f.h.before(Op{"read", f.name, off, len(p), false}); err != nil {
 		return 0, err
 	}
 	return f.File.ReadAt(p, off)
 }
 
 func (f hookedFile) WriteAt(p []byte, off int64) (int, error) {
-	if err := f.h.before(Op{"write", f.name, off, len(p)}); err != nil {
+	if err := f.h.before(Op{"write", f.name, off, len(p), false}); err != nil {
 		return 0, err
 	}
 	return f.File.WriteAt(p, off)
+}
+
+func (f hookedFile) ReadDirect(buf []byte, off int64, n int) ([]byte, error) {
+	if err := f.h.before(Op{"read", f.name, off, n, true}); err != nil {
+		return nil, err
+	}
+	return f.File.ReadDirect(buf, off, n)
+}
+
+func (f hookedFile) WriteDirect(p []byte, off int64) (int, error) {
+	if err := f.h.before(Op{"write", f.name, off, len(p), true}); err != nil {
+		return 0, err
+	}
+	return f.File.WriteDirect(p, off)
 }
 
 func (f hookedFile) Truncate(size int64) error {

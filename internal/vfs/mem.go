@@ -300,6 +300,12 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.n.data.write(p, int(off)), nil
 }
 
+func (f *memFile) WriteDirect(p []byte, off int64) (int, error) { return f.WriteAt(p, off) }
+
+func (f *memFile) ReadDirect(buf []byte, off int64, n int) ([]byte, error) {
+	return readCached(f, buf, off, n)
+}
+
 func (f *memFile) growLocked(size int64) {
 	if size > int64(f.n.data.size) {
 		f.n.data.resize(int(size))

@@ -80,5 +80,17 @@ func (f meteredFile) WriteAt(p []byte, off int64) (int, error) {
 	return n, f.on.saw(err)
 }
 
+func (f meteredFile) ReadDirect(buf []byte, off int64, n int) ([]byte, error) {
+	b, err := f.File.ReadDirect(buf, off, n)
+	f.on.m.Moved(len(b), 0)
+	return b, f.on.saw(err)
+}
+
+func (f meteredFile) WriteDirect(p []byte, off int64) (int, error) {
+	n, err := f.File.WriteDirect(p, off)
+	f.on.m.Moved(0, n)
+	return n, f.on.saw(err)
+}
+
 func (f meteredFile) Truncate(size int64) error { return f.on.saw(f.File.Truncate(size)) }
 func (f meteredFile) Datasync() error           { return f.on.synced(f.File.Datasync) }

@@ -35,6 +35,12 @@ type File interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
+	// WriteDirect is WriteAt for many bytes that should not fill the page cache. It waits for the disk, but the bytes
+	// are durable only after Datasync.
+	WriteDirect(p []byte, off int64) (int, error)
+	// ReadDirect reads n bytes at off, around the page cache. It returns them as a part of buf, which has DirectRoom(n)
+	// bytes. If it returns fewer, the error says why.
+	ReadDirect(buf []byte, off int64, n int) ([]byte, error)
 	Truncate(size int64) error
 	Size() (int64, error)
 	// Datasync makes the file's bytes and size durable (fdatasync(2)).

@@ -179,6 +179,14 @@ func (f watchedFile) WriteAt(p []byte, off int64) (int, error) {
 	return watched(&f.w.changes, func() (int, error) { return f.File.WriteAt(p, off) })
 }
 
+func (f watchedFile) ReadDirect(buf []byte, off int64, n int) ([]byte, error) {
+	return watched(&f.w.reads, func() ([]byte, error) { return f.File.ReadDirect(buf, off, n) })
+}
+
+func (f watchedFile) WriteDirect(p []byte, off int64) (int, error) {
+	return watched(&f.w.changes, func() (int, error) { return f.File.WriteDirect(p, off) })
+}
+
 func (f watchedFile) Truncate(size int64) error {
 	return watchedErr(&f.w.changes, func() error { return f.File.Truncate(size) })
 }

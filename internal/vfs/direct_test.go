@@ -1,0 +1,105 @@
+package vfs_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"os"
+	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"hive/internal/vfs"
+)
+
+func noise(n int) []byte {
+	b := make([]byte, n)
+	for i := range b {
+		b[i] = byte(rand.Uint32())
+	}
+	return b
+}
+
+func TestDirectAndCachedCallsSeeTheSameBytes(t *testing.T) {
+	forEach(t, func(t *testing.T, fsys vfs.FS, dir string) {
+		f := write(t, fsys, dir+"/a", "")
+		defer f.Close()
+		// A store reads a segment that compaction has removed.
+		if err := fsys.Remove(dir + "/a"); err != nil {
+			t.Fatal(err)
+		}
+		var want []byte
+		for i, n := range []int{4096, 100, 8000, 8, 4088, 0, 600 << 10, 3000, 70000, 12, 4096, 9} {
+			put, b := f.WriteDirect, noise(n)
+			if i%3 == 1 {
+				put = f.WriteAt
+			}
+			if got, err := put(b, int64(len(want))); got != n || err != nil {
+				t.Fatalf("write %d: %d of %d bytes, %v", i, got, n, err)
+			}
+			want = append(want, b...)
+			cached := make([]byte, len(want))
+			if _, err := f.ReadAt(cached, 0); err != nil || !bytes.Equal(cached, want) {
+				t.Fatalf("a cached read after write %d differs: %v", i, err)
+			}
+			for _, off := range []int{0, len(want) - 1, rand.IntN(len(want))} {
+				n := len(want) - off
+				got, err := f.ReadDirect(make([]byte, vfs.DirectRoom(n)+1)[1:], int64(off), n)
+				if err != nil || !bytes.Equal(got, want[off:]) {
+					t.Fatalf("a direct read at %d after write %d differs: %v", off, i, err)
+				}
+			}
+		}
+		if size, err := f.Size(); size != int64(len(want)) || err != nil {
+			t.Fatalf("the file has %d bytes, not %d: %v", size, len(want), err)
+		}
+		got, err := f.ReadDirect(make([]byte, vfs.DirectRoom(10)), int64(len(want)-4), 10)
+		if !errors.Is(err, io.EOF) || !bytes.Equal(got, want[len(want)-4:]) {
+			t.Fatalf("a read over the end: %d bytes, %v", len(got), err)
+		}
+	})
+}
+
+func TestDirectCallsLeaveThePageCacheAlone(t *testing.T) {
+	const size = 4 << 20
+	dir := t.TempDir()
+	var st unix.Statfs_t
+	if err := unix.Statfs(dir, &st); err != nil {
+		t.Fatal(err)
+	}
+	if st.Type != unix.EXT4_SUPER_MAGIC && st.Type != unix.XFS_SUPER_MAGIC {
+		t.Skipf("%s is not on ext4 or XFS, and other file systems may cache in spite of O_DIRECT", dir)
+	}
+	f := write(t, vfs.OS{}, dir+"/a", "head")
+	defer f.Close()
+	if _, err := f.WriteDirect(noise(size), 4); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.ReadDirect(make([]byte, vfs.DirectRoom(size)), 4, size); err != nil {
+		t.Fatal(err)
+	}
+	if n := cachedPages(t, dir+"/a", size+4); n > 2 {
+		t.Fatalf("%d pages are cached, and not only the first and the last", n)
+	}
+}
+
+func cachedPages(t *testing.T, name string, size int) int {
+	t.Helper()
+	f, err := os.Open(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	mapped, err := unix.Mmap(int(f.Fd()), 0, size, unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resident := make([]byte, size/os.Getpagesize()+1)
+	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(size), uintptr(unsafe.Pointer(&resident[0])))
+	if err := unix.Munmap(mapped); errno != 0 || err != nil {
+		t.Fatal(errno, err)
+	}
+	return len(resident) - bytes.Count(resident, []byte{0})
+}
