@@ -210,14 +210,11 @@ func parseAll(b []byte) (headers []header, err error) {
 func (r *replica) sync(s *session) (uint64, error) {
 	r.syncMu.Lock()
 	defer r.syncMu.Unlock()
-	r.mu.Lock()
-	if err := r.check(s); err != nil {
-		r.mu.Unlock()
+	work, err := r.beginSync(s)
+	if err != nil {
 		return 0, err
 	}
-	work := r.unsynced()
-	r.mu.Unlock()
-	err := work.do(r)
+	err = work.do(r)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {
@@ -234,6 +231,18 @@ func (r *replica) sync(s *session) (uint64, error) {
 		}
 	}
 	return work.seq, nil
+}
+
+func (r *replica) beginSync(s *session) (syncWork, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := r.check(s); err != nil {
+		return syncWork{}, err
+	}
+	if err := r.writeAhead(); err != nil {
+		return syncWork{}, r.fail(fmt.Errorf("write ahead of the records: %w", err))
+	}
+	return r.unsynced(), nil
 }
 
 // syncWork is the work of one sync, determined before it begins.

@@ -166,10 +166,15 @@ func mustSurvive(t *testing.T, m moment, all []fsm.NodeID, up []fsm.NodeID, torn
 }
 
 func TestSyncedRecordsSurviveALossOfPowerAtEveryOperation(t *testing.T) {
+	mustSurviveEveryMoment(t, 4<<10, tell)
+}
+
+// mustSurviveEveryMoment runs a life of a log with one copy and with three, and takes the power away before each operation.
+func mustSurviveEveryMoment(t *testing.T, segment int64, life func(*testing.T, *bed, *teller)) {
 	for _, n := range []int{1, 3} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			b := newBed(t, n)
-			b.segment = 4 << 10
+			b.segment = segment
 			w := &teller{t: t}
 			w.now.Store(&story{from: 1})
 			var mu sync.Mutex
@@ -179,7 +184,7 @@ func TestSyncedRecordsSurviveALossOfPowerAtEveryOperation(t *testing.T) {
 				defer mu.Unlock()
 				moments = append(moments, m)
 			})
-			tell(t, b, w)
+			life(t, b, w)
 			all := b.ids()
 			for _, id := range all {
 				b.stop(id)
@@ -198,17 +203,22 @@ func TestSyncedRecordsSurviveALossOfPowerAtEveryOperation(t *testing.T) {
 	}
 }
 
-// tell runs the life of a log: three owners, syncs, a cut, and a copy that is down for a while.
-func tell(t *testing.T, b *bed, w *teller) {
-	all := b.ids()
-	l, records := b.owner(all[0], 1)
+// form opens a new log and waits until all its copies count.
+func (w *teller) form(t *testing.T, b *bed) *Log {
+	l, records := b.owner(b.ids()[0], 1)
 	w.opened(records)
-	for _, id := range all {
+	for _, id := range b.ids() {
 		waitSynced(t, l, id)
 	}
 	s := *w.now.Load()
 	s.formed = true
 	w.now.Store(&s)
+	return l
+}
+
+// tell runs the life of a log: three owners, syncs, a cut, and a copy that is down for a while.
+func tell(t *testing.T, b *bed, w *teller) {
+	all, l := b.ids(), w.form(t, b)
 	for i := range 6 {
 		for range i {
 			w.append(l, 900)

@@ -43,6 +43,7 @@ type replica struct {
 	flushed uint64       // the highest value in any record
 	bytes   atomic.Int64 // bytes appended since opening
 	held    int64        // this copy's part of disk.logs
+	cadence cadence
 	used    bool
 	session *session
 	uses    uint64 // how often an owner has installed a term since opening

@@ -17,6 +17,7 @@ type segment struct {
 
 	offs  []uint32 // offset of the record first+i; 0 if it is damaged
 	end   uint32   // offset of the next record
+	ahead int64    // up to where zeroes were written behind the records
 	blank bool     // neither header could be read: the file has to be written again
 
 	edits, synced uint64 // number of writes to the file, and how many of them a sync has covered
