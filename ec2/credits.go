@@ -108,27 +108,6 @@ func (s *Service) ModifyInstanceCreditSpecification(ctx context.Context, c *prin
 	return out, err
 }
 
-// GetDefaultCreditSpecification tells how new instances of a burstable family use processors.
-func (s *Service) GetDefaultCreditSpecification(
-	_ context.Context, _ *principal.Caller, in *sdk.GetDefaultCreditSpecificationInput,
-) (*sdk.GetDefaultCreditSpecificationOutput, error) {
-	return &sdk.GetDefaultCreditSpecificationOutput{InstanceFamilyCreditSpecification: creditsOf(in.InstanceFamily)}, operation.DryRun(in.DryRun)
-}
-
-// ModifyDefaultCreditSpecification can set a family to be unlimited.
-func (s *Service) ModifyDefaultCreditSpecification(
-	_ context.Context, _ *principal.Caller, in *sdk.ModifyDefaultCreditSpecificationInput,
-) (*sdk.ModifyDefaultCreditSpecificationOutput, error) {
-	if err := constants.Supports(&types.CreditSpecificationRequest{CpuCredits: in.CpuCredits}); err != nil {
-		return nil, err
-	}
-	return &sdk.ModifyDefaultCreditSpecificationOutput{InstanceFamilyCreditSpecification: creditsOf(in.InstanceFamily)}, operation.DryRun(in.DryRun)
-}
-
-func creditsOf(family types.UnlimitedSupportedInstanceFamily) *types.InstanceFamilyCreditSpecification {
-	return &types.InstanceFamilyCreditSpecification{InstanceFamily: family, CpuCredits: aws.String(unlimited)}
-}
-
 // setCredits records what an instance is to tell of its credits.
 func setCredits(d *fsm.Draft, v *fsm.View, owner fsm.AccountID, spec types.InstanceCreditSpecificationRequest) error {
 	id, err := base.RequiredID("i", "InstanceId", spec.InstanceId)

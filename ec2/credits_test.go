@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -79,4 +80,34 @@ func TestCreditsAreToldOfBurstableTypesAlone(t *testing.T) {
 	if want := "InstanceCreditSpecification.NotSupported\nInstanceCreditSpecification.NotSupported\nInvalidInstanceID.NotFound\n"; codes != want {
 		t.Errorf("refused with\n%swant\n%s", codes, want)
 	}
+}
+
+func TestNewInstancesGetTheCreditsOfTheirFamily(t *testing.T) {
+	r := newRig(t)
+	ami := r.image()
+	want := func(typ string, family burstFamily, expected string) {
+		t.Helper()
+		id := r.run(ami, typ, 1)[0]
+		told, err := r.Client.GetDefaultCreditSpecification(t.Context(), &sdk.GetDefaultCreditSpecificationInput{InstanceFamily: family})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := credits(t, r, id); !slices.Equal(got, []string{id + " " + expected}) || *told.InstanceFamilyCreditSpecification.CpuCredits != expected {
+			t.Errorf("%s: %q, and the default is %s; want %s", typ, got, *told.InstanceFamilyCreditSpecification.CpuCredits, expected)
+		}
+	}
+	choose := func(family burstFamily, credits string) error {
+		_, err := r.Client.ModifyDefaultCreditSpecification(t.Context(), &sdk.ModifyDefaultCreditSpecificationInput{InstanceFamily: family, CpuCredits: &credits})
+		return err
+	}
+	want("t2.nano", "t2", "standard")
+	want("t3.nano", "t3", "unlimited")
+	if err := errors.Join(choose("t2", "unlimited"), choose("t3", "standard")); err != nil {
+		t.Fatal(err)
+	}
+	ec2test.WantCode(t, choose("t3", "some"), "InvalidParameterValue")
+	ec2test.WantCode(t, choose("m5", "standard"), "InvalidParameterValue")
+	want("t2.nano", "t2", "unlimited")
+	want("t3.nano", "t3", "standard")
+	want("t3a.nano", "t3a", "unlimited")
 }

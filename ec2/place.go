@@ -147,7 +147,10 @@ func placeTogether(nodes []NodeInfo, used func(fsm.NodeID) fsm.NodeUse, want dem
 }
 
 func roomier(a, b *room) bool {
-	return cmp.Or(cmp.Compare(a.memory, b.memory), cmp.Compare(a.vcpus, b.vcpus), cmp.Compare(b.ID, a.ID)) > 0
+	if by := cmp.Or(cmp.Compare(a.memory, b.memory), cmp.Compare(a.vcpus, b.vcpus)); by != 0 {
+		return by > 0
+	}
+	return a.ID < b.ID
 }
 
 // capacities are those of the chosen nodes, each once.

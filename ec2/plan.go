@@ -92,6 +92,7 @@ func (s *Service) plan(v *fsm.View, l *launch) (*fsm.LaunchInstances, error) {
 	}
 	return s.assemble(v, l, assembly{
 		image: image, key: key, profile: profile.ID, site: where, group: with.ID, volumes: volumes, nodes: chosen[:len(addresses)], addresses: addresses, metadata: metadata, keepers: keepersOf(s.cfg.Nodes()),
+		standard: s.standardAtLaunch(settings, l),
 	})
 }
 
@@ -142,7 +143,8 @@ func (s *Service) whyNot(v *fsm.View, l *launch, want demand) error {
 
 // members are the nodes of gossip that are members of the cluster and not absent.
 func (s *Service) members(v *fsm.View) []NodeInfo {
-	return slices.DeleteFunc(slices.Clone(s.cfg.Nodes()), func(n NodeInfo) bool { return !fsm.Members.Has(v, n.ID) || fsm.IsAbsent(v, n.ID) })
+	present := fsm.PresentMembers(v)
+	return slices.DeleteFunc(slices.Clone(s.cfg.Nodes()), func(n NodeInfo) bool { return !present[n.ID] })
 }
 
 // imageToRun is the image of a launch, whose type it fixes.
@@ -342,6 +344,7 @@ type assembly struct {
 	keepers     []keeper
 	reservation string
 	metadata    fsm.MetadataOptions
+	standard    bool // their CPU credits
 }
 
 func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInstances, error) {
@@ -403,7 +406,7 @@ func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n
 		TPM: a.image.TPM, SecureBoot: a.image.Variables != nil, GPUs: l.typ.GPUs, CPU: l.processors,
 		Zone: node.Zone, Node: node.ID, VPC: a.site.vpc, Subnet: subnet.ID, Interface: nic.ID, Address: a.addresses[n],
 		KeyName: a.key.Name, PublicKey: a.key.PublicKey, UserData: l.userData, Metadata: a.metadata,
-		OnShutdown: l.onShutdown, Launched: now, Created: now, Changed: now, Protected: l.protected, Unstopped: l.unstopped, Detailed: l.detailed, StaysDown: l.staysDown, Standard: l.standard,
+		OnShutdown: l.onShutdown, Launched: now, Created: now, Changed: now, Protected: l.protected, Unstopped: l.unstopped, Detailed: l.detailed, StaysDown: l.staysDown, Standard: a.standard,
 		NameA: cmp.Or(l.names.EnableResourceNameDnsARecord, subnet.NameA, new(false)), NameAAAA: cmp.Or(l.names.EnableResourceNameDnsAAAARecord, subnet.NameAAAA),
 		NamedByID:      cmp.Or(l.names.HostnameType, network.HostnameType(subnet.NamedByID)) == types.HostnameTypeResourceName,
 		PlacementGroup: a.group, Partition: node.partition, CapacityReservation: node.reservation, CapacityPreference: l.capacity.preference, CapacityTarget: l.capacity.target,

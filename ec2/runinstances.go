@@ -66,8 +66,8 @@ type launch struct {
 	unstopped  bool
 	detailed   bool
 	staysDown  bool
-	standard   bool // its CPU credits
-	ebs        bool // the flag EbsOptimized
+	credits    string // its CPU credits; "" for the default
+	ebs        bool   // the flag EbsOptimized
 	cpu        *types.CpuOptionsRequest
 	processors fsm.CPUOptions // what cpu comes to
 	once       *fsm.ClientToken
@@ -196,7 +196,8 @@ func (l *launch) checkImage(in *sdk.RunInstancesInput) (err error) {
 	}
 	l.detailed = in.Monitoring != nil && aws.ToBool(in.Monitoring.Enabled)
 	if err == nil && in.CreditSpecification != nil {
-		l.standard, err = creditsAsked(in.CreditSpecification.CpuCredits)
+		l.credits = aws.ToString(in.CreditSpecification.CpuCredits)
+		_, err = creditsAsked(&l.credits)
 	}
 	return err
 }

@@ -9,7 +9,6 @@ var constants = base.Constants{
 	"CreateCapacityReservationInput.Tenancy":                      "default",
 	"CpuOptionsRequest.AmdSevSnp":                                 "disabled",
 	"CpuOptionsRequest.NestedVirtualization":                      "disabled",
-	"CreditSpecificationRequest.CpuCredits":                       unlimited,
 	"InstanceNetworkInterfaceSpecification.InterfaceType":         "interface",
 	"InstanceNetworkPerformanceOptionsRequest.BandwidthWeighting": "default",
 	"ModifyInstancePlacementInput.Affinity":                       "default",

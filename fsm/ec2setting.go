@@ -12,6 +12,12 @@ type EC2Settings struct {
 	MetadataTags     string `cbor:"5,keyasint,omitempty"`
 	MetadataHops     int32  `cbor:"6,keyasint,omitempty"`
 	TokensEnforced   bool   `cbor:"7,keyasint,omitempty"` // there are no instances without IMDSv2
+
+	// CPU credits of new instances that ask for nothing else, by burstable family, in the words of the API; "" for EC2's default.
+	CreditsT2  string `cbor:"8,keyasint,omitempty"`
+	CreditsT3  string `cbor:"9,keyasint,omitempty"`
+	CreditsT3a string `cbor:"10,keyasint,omitempty"`
+	CreditsT4g string `cbor:"11,keyasint,omitempty"`
 }
 
 // EC2SettingsOf has the settings of each account that has changed them.

@@ -32,6 +32,20 @@ func IsAbsent(v *View, node NodeID) bool {
 	return x.Absent
 }
 
+// PresentMembers returns the members that do not count as absent. For many nodes it is quicker than asking for each.
+func PresentMembers(v *View) map[NodeID]bool {
+	present := map[NodeID]bool{}
+	for id := range v.scan(Members.Name, nil, nil) {
+		present[NodeID(id)] = true
+	}
+	for id, x := range HostLeases.Scan(v, "") {
+		if x.Absent {
+			delete(present, id)
+		}
+	}
+	return present
+}
+
 // dropMember removes what the cluster has recorded of a node.
 func dropMember(w *Writer, node NodeID) {
 	Members.Delete(w, node)
