@@ -2,6 +2,14 @@
 SHELL := /bin/bash
 export PATH := $(CURDIR)/.tools/go/bin:$(CURDIR)/.tools/aws/bin:$(CURDIR)/.tools/node/bin:$(PATH)
 
+# Every target compiles with the same settings, so that the program, the lint and the tests share each compiled package. Nothing here
+# has debugging information. The SDK's services are most of the code and almost none of the program: without inlining they compile
+# in half the time.
+export CGO_ENABLED := 0
+export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/aws/aws-sdk-go-v2/service/...=-dwarf=false -l'
+# With 12 GiB of memory or more, the compiler and the linters collect their garbage less often, which saves a quarter of their time.
+ROOMY := $(shell awk '/^MemTotal:/ && $$2 >= 12e6 { print "GOGC=400 GOMEMLIMIT=5GiB" }' /proc/meminfo 2>/dev/null)
+
 .PHONY: help build console manual demo compile test quick race lint generate clients bench guest guest-debian nightly install uninstall release clean
 
 help:
@@ -23,20 +31,20 @@ help:
 	@echo "make release   archives, .deb and .rpm for amd64 and arm64, with their checksums, in bin/release"
 	@echo "make clean     remove what building made"
 
-FLAGS := -buildvcs=false -trimpath -ldflags='-s -w'
+FLAGS := -ldflags='-s -w'
 
 PROGRAM ?= bin/hive
 
 build:
-	@console/build.sh --if-possible
-	CGO_ENABLED=0 packaging/go.sh build $(FLAGS) -o $(PROGRAM) ./cmd/hive
+	@$(ROOMY) console/build.sh --if-possible
+	$(ROOMY) packaging/go.sh build $(FLAGS) -o $(PROGRAM) ./cmd/hive
 
 console:
 	@console/build.sh
 
 # The man pages and completions come from the program's commands. This machine runs it, whatever machine the release is for.
 manual:
-	@GOOS= GOARCH= CGO_ENABLED=0 go run $(FLAGS) -tags=manual ./cmd/hive manual '$(SHARE)'
+	@GOOS= GOARCH= go run $(FLAGS) -tags=manual ./cmd/hive manual '$(SHARE)'
 
 demo:
 	@test/scripts/install.sh demo
@@ -46,56 +54,56 @@ demo:
 test:
 	@test/scripts/install.sh test
 	@console/build.sh
-	@go run -buildvcs=false ./test/run
+	@go run ./test/run
 
 # What the tests need is compiled here, so a mistake shows before the first test runs.
 compile:
 	@test/scripts/install.sh test
 	@console/build.sh
-	@go run -buildvcs=false ./test/run -compile
+	@$(ROOMY) go run ./test/run -compile
 
 quick: BASE ?= main
 quick:
 	@test/scripts/toolchain.sh
-	@go run -buildvcs=false ./test/run -quick -base=$(BASE)
+	@go run ./test/run -quick -base=$(BASE)
 
 race:
 	@test/scripts/install.sh test
-	@go run -buildvcs=false ./test/run -race
+	@go run ./test/run -race
 
 lint:
 	@test/scripts/install.sh lint
-	@test/scripts/lint.sh
+	@$(ROOMY) test/scripts/lint.sh
 
 generate:
-	go run -buildvcs=false ./fsm/gen
-	go run -buildvcs=false ./awsd/gen
-	go run -buildvcs=false ./test/apidoc
+	go run ./fsm/gen
+	go run ./awsd/gen
+	go run ./test/apidoc
 
 clients:
 	@test/scripts/install.sh test
 	@test/scripts/install.sh clients
-	go test -buildvcs=false -count=1 -tags=clients -timeout=30m -run='^TestThreeNodes$$/^S3By|^TestS3ByMoreClients$$|^TestTerraform|^TestPacker' -v ./test
+	go test -count=1 -tags=clients -timeout=30m -run='^TestThreeNodes$$/^S3By|^TestS3ByMoreClients$$|^TestTerraform|^TestPacker' -v ./test
 
 bench:
 	@test/scripts/install.sh bench
 	@$(MAKE) --no-print-directory build
-	go run -buildvcs=false ./test/bench
-	go test -buildvcs=false ./ebs -run '^$$' -bench 'OneGiBOfLog|BusyVolume|IdleVolumes' -benchtime 1x
-	go test -buildvcs=false ./net/vpc ./net/dataplane ./test/sim -run '^$$' -bench .
+	go run ./test/bench
+	go test ./ebs -run '^$$' -bench 'OneGiBOfLog|BusyVolume|IdleVolumes' -benchtime 1x
+	go test ./net/vpc ./net/dataplane ./test/sim -run '^$$' -bench .
 
 guest:
 	@test/scripts/install.sh guest
-	@go run -buildvcs=false ./test/guest/mkguest tiny
+	@go run ./test/guest/mkguest tiny
 
 guest-debian:
 	@test/scripts/install.sh guest-debian
-	@go run -buildvcs=false ./test/guest/mkguest debian
+	@go run ./test/guest/mkguest debian
 
 nightly:
 	@test/scripts/install.sh test
 	@test/scripts/install.sh guest-debian
-	go run -buildvcs=false ./test/run -only=fuzz -fuzzruns=200000
+	go run ./test/run -only=fuzz -fuzzruns=200000
 	go test -count=1 -tags=nightly -timeout=5h -run='^(TestADatabaseLosesNothingInAHundredLosses|TestGuestsShareAVolumeThroughFaults|TestACloudInitGuest|TestAnARMGuestHasAWholeLife|TestAGuestKeepsItsTPMAndItsSecureBoot|TestDevicesGoToGuestsOfAnEmulatedHost|TestThePackageRunsANodeUnderSystemd|TestMachinesWithThePackageFormAClusterAndReboot|TestAnInstalledProgramDoesItsJobElsewhere|TestTheRPMForARMServesObjects|TestTenNodesThroughTheirYears)$$' -v ./test
 
 PREFIX ?= /usr/local

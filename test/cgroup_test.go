@@ -14,8 +14,9 @@ import (
 func TestGuestsShareAHostByTheirSizes(t *testing.T) {
 	t.Parallel()
 	dir := shortDir(t)
-	sh(t, dir, `CGO_ENABLED=0 go build -C "$REPO" -trimpath -ldflags="-s -w" -o "$PWD/init" ./test/cgroupguest
-		echo init | cpio --quiet -o -H newc -R 0:0 >initrd
+	_, err := command(t, []string{"CGO_ENABLED=0"}, "go", "build", "-ldflags=-s -w", "-o", dir+"/init", "./cgroupguest")
+	must(t, err)
+	sh(t, dir, `echo init | cpio --quiet -o -H newc -R 0:0 >initrd
 		qemu-img convert -O raw "`+guest.Tiny(t)+`" disk
 		mcopy -i disk@@1M ::/vmlinuz kernel && rm disk`)
 	cmd := exec.CommandContext(soon(t), "qemu-system-x86_64", "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot", "-m", "1024",

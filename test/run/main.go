@@ -48,13 +48,12 @@ type stage struct {
 	race  bool // needs cgo, and a separate build of every package
 }
 
-// environ gives all stages without the race detector the same build settings. So the lint, the unit tests and the
-// program share every compiled package. With the detector, the SDK is not inlined, which halves the time to compile it.
-// The cipher of bcrypt goes without the detector: it is slow on purpose, and sees only bcrypt's own copies.
+// environ adds to the Makefile's build settings. The cipher of bcrypt goes without the detector: it is slow on purpose,
+// and sees only bcrypt's own copies.
 func (s stage) environ() []string {
 	cgo, flags := "CGO_ENABLED=0", []string{os.Getenv("GOFLAGS"), "-trimpath"}
 	if s.race {
-		cgo, flags = "CGO_ENABLED=1", append(flags, "-gcflags=github.com/aws/...=-l", "-gcflags=golang.org/x/crypto/blowfish=-race=false")
+		cgo, flags = "CGO_ENABLED=1", append(flags, "-gcflags=golang.org/x/crypto/blowfish=-race=false")
 	}
 	return []string{cgo, "GOFLAGS=" + strings.TrimSpace(strings.Join(flags, " "))}
 }

@@ -2,9 +2,10 @@
 # `make lint` runs these checks, the fastest first. It runs all of them and lists the failed ones at the end.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-# These are the flags of the program and its tests, so that each package is compiled only once.
-export GOFLAGS="${GOFLAGS:-} -buildvcs=false -trimpath" CGO_ENABLED=0
 failed=()
+# `go tool` would compile the standard library once more, with settings of its own.
+tool=(go run -modfile=.ci/tools.mod)
+staticcheck=honnef.co/go/tools/cmd/staticcheck
 
 check() { # check NAME COMMAND...
   local name=$1
@@ -27,7 +28,7 @@ shell_parses() {
 # The vulnerability database needs the network. If it cannot be reached, the check is reported as skipped and does not fail.
 vulnerabilities() {
   local out
-  if out=$(timeout 120 go tool -modfile=.ci/tools.mod govulncheck ./cmd/hive 2>&1); then
+  if out=$(timeout 120 "${tool[@]}" golang.org/x/vuln/cmd/govulncheck ./cmd/hive 2>&1); then
     printf '%s\n' "$out"
   elif grep -qE 'fetching vulnerabilities|no such host|dial tcp|context deadline' <<<"$out"; then
     printf '!!! govulncheck did NOT run: its database cannot be reached from here. Known vulnerabilities are unchecked.\n'
@@ -47,9 +48,9 @@ check 'the web console' console/check.sh
 # These tags only add tests. The tag of the man pages' command replaces a file.
 tests=-tags=nightly,iommu,clients
 check 'go vet' go vet $tests ./...
-check staticcheck go tool -modfile=.ci/tools.mod staticcheck $tests ./...
-check 'go vet of the manual' go vet -tags=manual ./cmd/hive
-check 'staticcheck of the manual' go tool -modfile=.ci/tools.mod staticcheck -tags=manual ./cmd/hive
+check staticcheck "${tool[@]}" $staticcheck $tests ./...
+check 'go vet of the manual' go vet $tests,manual ./... # for fewer packages, go vet could not use what it has found out
+check 'staticcheck of the manual' "${tool[@]}" $staticcheck -tags=manual ./cmd/hive
 check govulncheck vulnerabilities
 
 if ((${#failed[@]})); then
