@@ -197,7 +197,11 @@ func (r *relay) accept(ctx context.Context) {
 			}
 			continue
 		}
-		life, hangUp := context.WithCancel(ctx)
+		life, cancel := context.WithCancel(ctx)
+		hangUp := func() {
+			cancel()
+			client.Close() //nolint:errcheck // at once: after renew, no request may get an answer on this connection
+		}
 		r.mu.Lock()
 		if r.hangUp != nil {
 			r.hangUp()
@@ -213,7 +217,6 @@ func (r *relay) accept(ctx context.Context) {
 
 // carry connects a client to the hub. The client waits for as long as there is none: QEMU would pause for up to 16 s after a refusal.
 func (r *relay) carry(ctx context.Context, client net.Conn) {
-	defer client.Close() //nolint:errcheck // the client connects again
 	server, w, err := r.m.findHub(ctx, hello{r.seat, wantNBD})
 	if err != nil {
 		return
