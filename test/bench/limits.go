@@ -3,6 +3,8 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/md5"
 	"errors"
 	"fmt"
@@ -97,17 +99,42 @@ func (b *bench) limits(ctx context.Context) (bareRates, error) {
 		return nil, err
 	}
 	fmt.Fprintf(b.out, "- sequential write of 256 MiB and fdatasync: %.0f MiB/s\n", rate)
-	best := md5Time(noise(16<<20)) / 16
+	data := noise(16 << 20)
+	best := quickest(func() { md5.Sum(data) }) / 16
 	fmt.Fprintf(b.out, "- MD5 on one core: %.0f MiB/s, %.2f ms per MiB\n", 1000/ms(best), ms(best))
+	if best, err = sealTime(); err != nil {
+		return nil, err
+	}
+	fmt.Fprintf(b.out, "- AES-128-GCM on one core, to encrypt and to decrypt: %.2f ms per MiB\n", ms(best))
 	return b.bareServer(ctx)
 }
 
-// md5Time returns the shortest of several measurements of MD5, because other processes only make it slower.
-func md5Time(data []byte) time.Duration {
+// sealTime returns what the cipher takes for a MiB that goes from one node to another, at both ends together.
+func sealTime() (time.Duration, error) {
+	block, err := aes.NewCipher(noise(16))
+	if err != nil {
+		return 0, err
+	}
+	gcm, err := cipher.NewGCM(block)
+	if err != nil {
+		return 0, err
+	}
+	const record, mebibytes = 64 << 10, 16
+	plain, sealed, nonce := noise(record), make([]byte, 0, record+gcm.Overhead()), noise(gcm.NonceSize())
+	took := quickest(func() {
+		for i := 0; i < mebibytes<<20/record && err == nil; i++ {
+			_, err = gcm.Open(plain[:0], nonce, gcm.Seal(sealed, nonce, plain, nil), nil)
+		}
+	})
+	return took / mebibytes, err
+}
+
+// quickest returns the shortest of several runs of fn, because other processes only make it slower.
+func quickest(fn func()) time.Duration {
 	best := time.Duration(math.MaxInt64)
 	for range 8 {
 		begin := time.Now()
-		md5.Sum(data)
+		fn()
 		best = min(best, time.Since(begin))
 	}
 	return best
