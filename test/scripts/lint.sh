@@ -47,9 +47,9 @@ check 'docs/api.md is up to date' go run ./test/apidoc -check
 check 'the web console' console/check.sh
 # These tags only add tests. The tag of the man pages' command replaces a file.
 tests=-tags=nightly,iommu,clients
-check 'go vet' go vet $tests ./...
+check 'go vet' go vet $tests,manual ./...
+check 'go vet without the manual' go vet cmd/hive/man_none.go # for its package, go vet would go through all others again
 check staticcheck "${tool[@]}" $staticcheck $tests ./...
-check 'go vet of the manual' go vet $tests,manual ./... # for fewer packages, go vet could not use what it has found out
 check 'staticcheck of the manual' "${tool[@]}" $staticcheck -tags=manual ./cmd/hive
 check govulncheck vulnerabilities
 
