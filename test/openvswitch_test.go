@@ -1,13 +1,13 @@
 package test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 )
 
@@ -20,6 +20,7 @@ func TestTheDataPlaneWithOpenVSwitch(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT RUN: Open vSwitch needs root")
 	}
+	t.Parallel()
 	exe := filepath.Join(t.TempDir(), "dataplane.test")
 	if out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-trimpath", "-o", exe, "hive/net/dataplane").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -41,20 +42,17 @@ func TestTheDataPlaneWithOpenVSwitch(t *testing.T) {
 	if len(names) < 40 {
 		t.Fatalf("only %d tests: %v", len(names), names)
 	}
-	// The parts take minutes and mostly wait. They begin now, beside the other tests: as parallel subtests they would come last, and alone.
-	var parts sync.WaitGroup
-	defer parts.Wait()
 	for part := range dataPlaneParts {
 		var own []string
 		for i := part; i < len(names); i += dataPlaneParts {
 			own = append(own, names[i])
 		}
-		parts.Go(func() {
+		t.Run(fmt.Sprint(part+1), func(t *testing.T) {
+			t.Parallel()
 			out, err := run("-test.v", "-test.timeout=25m", "-test.run=^("+strings.Join(own, "|")+")$")
 			if passed := strings.Count(out, "\n--- PASS: "); err != nil || passed != len(own) {
 				t.Errorf("%d of %d tests passed, %v:\n%s", passed, len(own), err, out)
 			}
 		})
 	}
-	t.Parallel()
 }
