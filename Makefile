@@ -4,9 +4,10 @@ export PATH := $(CURDIR)/.tools/go/bin:$(CURDIR)/.tools/aws/bin:$(CURDIR)/.tools
 
 # Every target compiles with the same settings, so that the program, the lint and the tests share each compiled package. Nothing here
 # has debugging information. The SDK's services are most of the code and almost none of the program: without inlining they compile
-# in half the time.
+# in half the time. NATS, BGP and netlink are not on the path of objects, blocks or packets: without inlining they take 1.5 MB less.
+NOT_INLINED := aws/aws-sdk-go-v2/service nats-io osrg vishvananda
 export CGO_ENABLED := 0
-export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/aws/aws-sdk-go-v2/service/...=-dwarf=false -l'
+export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false $(NOT_INLINED:%='-gcflags=github.com/%/...=-dwarf=false -l')
 # With 12 GiB of memory or more, the compiler and the linters collect their garbage less often, which saves a quarter of their time.
 ROOMY := $(shell awk '/^MemTotal:/ && $$2 >= 12e6 { print "GOGC=400 GOMEMLIMIT=5GiB" }' /proc/meminfo 2>/dev/null)
 
