@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"encoding/json"
 	"maps"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -36,8 +35,7 @@ func TestThreeOfFiveNodesAreDestroyedUnderLoad(t *testing.T) {
 	}
 	l.progress(t, 20)
 	for _, n := range lost {
-		must(t, n.Kill())
-		must(t, os.RemoveAll(n.Dir))
+		must(t, c.Destroy(n))
 	}
 	c.Nodes = left
 	l.stop()

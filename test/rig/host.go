@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -26,7 +27,7 @@ func (c *Cluster) RemoveTables(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("nft list tables: %w", err)
 	}
-	var script strings.Builder
+	tags := slices.Clone(c.destroyed)
 	for _, n := range c.Nodes {
 		tag, err := n.hostTag()
 		if errors.Is(err, fs.ErrNotExist) {
@@ -35,10 +36,12 @@ func (c *Cluster) RemoveTables(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for line := range strings.Lines(string(tables)) {
-			if strings.HasSuffix(line, "-"+tag+"\n") {
-				script.WriteString("delete " + line)
-			}
+		tags = append(tags, tag)
+	}
+	var script strings.Builder
+	for line := range strings.Lines(string(tables)) {
+		if slices.ContainsFunc(tags, func(tag string) bool { return strings.HasSuffix(line, "-"+tag+"\n") }) {
+			script.WriteString("delete " + line)
 		}
 	}
 	if script.Len() == 0 {
@@ -50,6 +53,16 @@ func (c *Cluster) RemoveTables(ctx context.Context) error {
 		return fmt.Errorf("nft: %w: %s", err, out)
 	}
 	return nil
+}
+
+// Destroy kills a node and removes its directory. RemoveTables still finds its tables.
+func (c *Cluster) Destroy(n *Node) error {
+	tag, err := n.hostTag()
+	if err != nil {
+		return err
+	}
+	c.destroyed = append(c.destroyed, tag)
+	return errors.Join(n.Kill(), os.RemoveAll(n.Dir))
 }
 
 // hostTag returns the end of the names of all that the node makes on its host, as internal/node computes it.

@@ -46,7 +46,8 @@ type Cluster struct {
 	Token             string
 	CA                string // file
 	opts              Options
-	vxlan             int // UDP port of node1 minus one
+	vxlan             int      // UDP port of node1 minus one
+	destroyed         []string // tags of the nodes that Destroy has removed
 }
 
 // initAnswer has the needed fields of `hive init --output json`.
