@@ -39,7 +39,8 @@ func disk(dir string) []Finding {
 	if err := unix.Statfs(at, &s); err != nil {
 		return []Finding{unknown("disk", fmt.Errorf("%s: %w", at, err))}
 	}
-	return []Finding{fileSystem(dir, int64(s.Type)), space(dir, s.Bavail*uint64(s.Bsize), s.Blocks*uint64(s.Bsize)), speed(dir, at)} //nolint:unconvert // differs by architecture
+	found := []Finding{fileSystem(dir, int64(s.Type)), space(dir, s.Bavail*uint64(s.Bsize), s.Blocks*uint64(s.Bsize))} //nolint:unconvert // differs by architecture
+	return append(found, tryOut(dir, at)...)
 }
 
 // existing returns the directory or its nearest parent that is there.
@@ -87,16 +88,45 @@ func space(dir string, free, total uint64) Finding {
 	return f
 }
 
-// speed measures how long a small write takes to be durable, in a file that is removed at once.
-func speed(dir, at string) Finding {
+// tryOut writes and reads a file that is removed at once.
+func tryOut(dir, at string) []Finding {
 	file, err := os.CreateTemp(at, ".hive-doctor-*")
 	if err != nil {
-		return unknown("sync", err)
+		return []Finding{unknown("sync", err)}
 	}
 	took, err := timeSyncs(file)
+	direct := directIO(dir, file.Name())
 	if err := errors.Join(err, file.Close(), os.Remove(file.Name())); err != nil {
-		return unknown("sync", err)
+		return []Finding{unknown("sync", err)}
 	}
+	return []Finding{speed(dir, took), direct}
+}
+
+// directIO reads a page of a file with O_DIRECT. A node does without it in silence.
+func directIO(dir, path string) Finding {
+	page, err := unix.Mmap(-1, 0, os.Getpagesize(), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
+	if err != nil {
+		return unknown("direct I/O", err)
+	}
+	fd, err := unix.Open(path, unix.O_RDONLY|unix.O_DIRECT|unix.O_CLOEXEC, 0)
+	if err == nil {
+		_, err = unix.Pread(fd, page, 0)
+		err = errors.Join(err, unix.Close(fd))
+	}
+	switch err = errors.Join(err, unix.Munmap(page)); {
+	case errors.Is(err, unix.EINVAL):
+		return Finding{
+			Check: "direct I/O", Grade: Warning, What: "the file system of " + dir + " refuses O_DIRECT",
+			Costs: "Large objects go through the page cache, and push out what guests and small objects need.", Do: "Choose a disk with ext4 or XFS.",
+		}
+	case err != nil:
+		return unknown("direct I/O", err)
+	}
+	return fine("direct I/O", "the file system of %s accepts O_DIRECT", dir)
+}
+
+// speed judges how long a small write takes to be durable.
+func speed(dir string, took time.Duration) Finding {
 	f := fine("sync", "a small write to %s is durable after %s", dir, short(took))
 	if took > slowSync {
 		f.Grade, f.Costs, f.Do = Warning, "Every change and every object waits for it, several times.", "Use an SSD, best with protection against power loss, and look for what else keeps the disk busy."

@@ -24,6 +24,7 @@ func TestADiskIsJudgedByItsKindAndRoom(t *testing.T) {
 		{fileSystem("/d", unix.TMPFS_MAGIC), Problem, "lost when this machine restarts"},
 		{fileSystem("/d", unix.NFS_SUPER_MAGIC), Warning, "nfs"},
 		{fileSystem("/d", 0x1234), OK, "0x1234"},
+		{directIO("/d", "/proc/self/status"), Warning, "through the page cache"},
 		{space("/d", 100*gib, 200*gib), OK, "100.0 GiB free of 200.0 GiB"},
 		{space("/d", 5*gib, 200*gib), Warning, "full soon"},
 		{space("/d", gib/2, 200*gib), Problem, "takes no objects"},
@@ -40,7 +41,7 @@ func TestADiskIsJudgedByItsKindAndRoom(t *testing.T) {
 func TestTheDiskOfADirectoryToBeMadeIsMeasuredAndLeftClean(t *testing.T) {
 	dir := t.TempDir()
 	found := disk(filepath.Join(dir, "not", "there", "yet"))
-	if len(found) != 3 || found[2].Check != "sync" || !strings.Contains(found[2].What, "durable after") {
+	if len(found) != 4 || found[2].Check != "sync" || !strings.Contains(found[2].What, "durable after") || !strings.Contains(found[3].What, "O_DIRECT") {
 		t.Errorf("got %+v", found)
 	}
 	left, err := os.ReadDir(dir)
