@@ -74,6 +74,7 @@ type Log struct {
 
 	flushedNow atomic.Uint64
 	throttled  atomic.Int64 // bytes appended as of the last check for throttling
+	rhythm     rhythm
 
 	mu       sync.Mutex   // guards the fields below, and those of the links
 	replicas []fsm.NodeID // a majority of them has every flushed record
@@ -129,6 +130,9 @@ func (l *Log) Append(kind Kind, off, length int64, data []byte) (Position, error
 	if err != nil {
 		return Position{}, err
 	}
+	if l.rhythm.expects(at.Seq) {
+		l.ask(at.Seq)
+	}
 	for _, k := range l.links() {
 		k.nudge()
 	}
@@ -168,9 +172,21 @@ func (l *Log) ReadAt(p []byte, at Position, skip int64) error {
 
 // Sync returns when a majority of the replicas has synced every record whose Append returned before the call.
 // Concurrent callers share a sync. It returns ctx's error (with ErrNoQuorum), ErrFenced, ErrFailed or ErrClosed.
-func (l *Log) Sync(ctx context.Context) error { return l.syncTo(ctx, l.r.end()-1) }
+func (l *Log) Sync(ctx context.Context) error {
+	seq := l.r.end() - 1
+	l.mu.Lock()
+	l.rhythm.flush(seq)
+	l.mu.Unlock()
+	return l.syncTo(ctx, seq)
+}
 
 func (l *Log) syncTo(ctx context.Context, seq uint64) error {
+	l.ask(seq)
+	return l.await(ctx, func() bool { return l.flushed >= seq })
+}
+
+// ask has the copies sync up to seq, unless they were asked already.
+func (l *Log) ask(seq uint64) {
 	l.mu.Lock()
 	asks := seq > l.want
 	if asks {
@@ -180,7 +196,6 @@ func (l *Log) syncTo(ctx context.Context, seq uint64) error {
 	if asks {
 		l.askAll(seq)
 	}
-	return l.await(ctx, func() bool { return l.flushed >= seq })
 }
 
 // wantLocked records that a caller waits for seq.
