@@ -73,10 +73,21 @@ type ScalingMember struct {
 	Activity     uint64           `cbor:"15,keyasint,omitempty"` // number of the activity that its change of state belongs to
 	TemplateName string           `cbor:"16,keyasint,omitempty"`
 	Hooks        []HookWait       `cbor:"17,keyasint,omitempty"` // that it waits for
+	Weight       int32            `cbor:"18,keyasint,omitempty"` // its capacity units; 0 in a group that counts instances
+	Origin       string           `cbor:"19,keyasint,omitempty"` // FromWarmPool or FromGroup while it moves between the two
 }
 
+// Places that an instance moves between, as events name them.
+const (
+	FromWarmPool = "WarmPool"
+	FromGroup    = "AutoScalingGroup"
+)
+
+// Warmed tells whether the instance belongs to its group's warm pool.
+func (x *ScalingMember) Warmed() bool { return strings.HasPrefix(x.State, "Warmed:") }
+
 // Ends tells whether the instance is being terminated.
-func (x *ScalingMember) Ends() bool { return strings.HasPrefix(x.State, "Terminating") }
+func (x *ScalingMember) Ends() bool { return strings.Contains(x.State, "Terminating") }
 
 // ScalingActivity is an item of a group's history: one launch, termination, attachment or detachment.
 type ScalingActivity struct {
@@ -94,6 +105,7 @@ type ScalingActivity struct {
 	Message     string         `cbor:"11,keyasint,omitempty"`
 	Details     string         `cbor:"12,keyasint,omitempty"` // JSON
 	Instance    InstanceID     `cbor:"13,keyasint,omitempty"`
+	Warmed      bool           `cbor:"14,keyasint,omitempty"` // a launch into the warm pool
 }
 
 var (

@@ -19,6 +19,8 @@ func TestTheBytesOfScalingGroupsStay(t *testing.T) {
 		"ad01617502656173672d31036c3131313131313131313131310463776562050106020703086a5375636365737366756c0961640a61630b616d0c627b7d0d63692d31": ScalingActivity{
 			ID: "u", Group: "asg-1", Account: "111111111111", GroupName: "web", Number: 1, Began: 2, Ended: 3, Status: ActivitySuccessful, Description: "d", Cause: "c", Message: "m", Details: "{}", Instance: "i-1",
 		},
+		"ab01600260036004600560066009600a000b00120213685761726d506f6f6c":                                     ScalingMember{Weight: 2, Origin: FromWarmPool},
+		"aa016002600360046005000600086009600a600ef5":                                                         ScalingActivity{Warmed: true},
 		"a90164686f6f6b02656173672d31036c313131313131313131313131046377656205616806617507427b7d080109427b7d": ScalingPart{Kind: ScalingHook, Group: "asg-1", Account: "111111111111", GroupName: "web", Name: "h", ID: "u", Definition: []byte("{}"), Due: 1, Progress: []byte("{}")},
 	} {
 		raw, err := encoder.Marshal(x)
@@ -62,4 +64,19 @@ func TestWhatBelongsToAScalingGroupGoesWithIt(t *testing.T) {
 			t.Errorf("left: %v", left)
 		}
 	})
+}
+
+func TestHooksTellWhereAnInstanceMoves(t *testing.T) {
+	for want, m := range map[string]ScalingMember{
+		"EC2 AutoScalingGroup":      {State: "Pending:Wait"},
+		"EC2 WarmPool":              {State: "Warmed:Pending:Wait"},
+		"WarmPool AutoScalingGroup": {State: "Pending:Wait", Origin: FromWarmPool},
+		"AutoScalingGroup WarmPool": {State: "Warmed:Pending:Wait", Origin: FromGroup},
+		"AutoScalingGroup EC2":      {State: "Terminating:Wait"},
+		"WarmPool EC2":              {State: "Warmed:Terminating:Wait"},
+	} {
+		if origin, destination := m.move(); origin+" "+destination != want {
+			t.Errorf("%s: from %s to %s, want %s", m.State, origin, destination, want)
+		}
+	}
 }

@@ -26,6 +26,7 @@ const (
 	ScalingSchedule = "schedule"
 	ScalingRefresh  = "refresh"
 	ScalingNotice   = "notice" // a notification configuration
+	ScalingWarmPool = "warm-pool"
 )
 
 // HookWait is a lifecycle hook that an instance waits for.
@@ -71,9 +72,10 @@ func tellHooks(w *Writer, _ InstanceID, old, now *ScalingMember) {
 		}
 	}
 	what, transition := "launch", "autoscaling:EC2_INSTANCE_LAUNCHING"
-	if now.Ends() {
+	if now.Ends() || now.Origin == FromGroup {
 		what, transition = "terminate", "autoscaling:EC2_INSTANCE_TERMINATING"
 	}
+	origin, destination := now.move()
 	for _, h := range now.Hooks {
 		if known[h.Token] {
 			continue
@@ -82,10 +84,25 @@ func tellHooks(w *Writer, _ InstanceID, old, now *ScalingMember) {
 			Source: "aws.autoscaling", DetailType: "EC2 Instance-" + what + " Lifecycle Action", Account: now.Account, Resources: []string{ec2ARN(now.Account, "instance/"+string(now.Instance))},
 			Detail: map[string]string{
 				"LifecycleActionToken": h.Token, "AutoScalingGroupName": now.GroupName, "LifecycleHookName": h.Name, "EC2InstanceId": string(now.Instance),
-				"LifecycleTransition": transition, "NotificationMetadata": h.Metadata,
+				"LifecycleTransition": transition, "NotificationMetadata": h.Metadata, "Origin": origin, "Destination": destination,
 			},
 		})
 	}
+}
+
+// move returns where an instance that waits for hooks comes from, and where it goes.
+func (x *ScalingMember) move() (origin, destination string) {
+	place := FromGroup
+	if x.Warmed() {
+		place = FromWarmPool
+	}
+	switch {
+	case x.Ends():
+		return place, "EC2"
+	case x.Origin != "":
+		return x.Origin, place
+	}
+	return "EC2", place
 }
 
 // ScalingPolicyOf returns an account's policy of an ARN.
