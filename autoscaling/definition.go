@@ -119,7 +119,7 @@ func (s *Service) checkDefinition(v *fsm.View, owner fsm.AccountID, d *definitio
 	if d.LaunchConfigurationName != nil || d.InstanceId != nil {
 		return invalid("Launch configurations are not supported: use a launch template.")
 	}
-	err := constants.Supports(codes, d, "AvailabilityZones", "CapacityRebalance", "Context", "DefaultCooldown", "DefaultInstanceWarmup", "HealthCheckGracePeriod", "HealthCheckType",
+	err := constants.Supports(codes, d, "AvailabilityZones", "CapacityRebalance", "Context", "DefaultCooldown", "DefaultInstanceWarmup", "HealthCheckGracePeriod", "HealthCheckType", "InstanceMaintenancePolicy",
 		"LaunchTemplate", "MaxInstanceLifetime", "MixedInstancesPolicy", "NewInstancesProtectedFromScaleIn", "PlacementGroup", "ServiceLinkedRoleARN", "TargetGroupARNs", "TerminationPolicies", "VPCZoneIdentifier")
 	if err != nil {
 		return err
@@ -144,6 +144,9 @@ func (s *Service) checkDefinition(v *fsm.View, owner fsm.AccountID, d *definitio
 	}
 	if role := d.ServiceLinkedRoleARN; role != nil && !strings.HasPrefix(*role, "arn:aws:iam::"+string(owner)+":role/aws-service-role/autoscaling.amazonaws.com/") {
 		return invalid("The service-linked role ARN %s is not valid.", *role)
+	}
+	if err := checkMaintenance(d); err != nil {
+		return err
 	}
 	if _, err := sitesOf(v, owner, d); err != nil {
 		return err

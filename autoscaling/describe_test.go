@@ -142,7 +142,7 @@ func TestGroupsThatCannotBeAreRefused(t *testing.T) {
 		{"ValidationError: You must use a valid fully-formed launch template. The request must contain the parameter ImageId", template(*incomplete.LaunchTemplate.LaunchTemplateId)},
 		{"ValidationError: Launch configurations are not supported: use a launch template.", func(in *sdk.CreateAutoScalingGroupInput) { in.LaunchConfigurationName = aws.String("x") }},
 		{"ValidationError: You must use a valid fully-formed launch template. The Placement Group 'x' is unknown.", func(in *sdk.CreateAutoScalingGroupInput) { in.PlacementGroup = aws.String("x") }},
-		{"ValidationError: The parameter InstanceMaintenancePolicy.MinHealthyPercentage is not supported: leave it out.", func(in *sdk.CreateAutoScalingGroupInput) {
+		{"ValidationError: Both MinHealthyPercentage and MaxHealthyPercentage must be specified.", func(in *sdk.CreateAutoScalingGroupInput) {
 			in.InstanceMaintenancePolicy = &types.InstanceMaintenancePolicy{MinHealthyPercentage: aws.Int32(90)}
 		}},
 		{"ValidationError: There are no Spot Instances here: OnDemandPercentageAboveBaseCapacity must be 100.", func(in *sdk.CreateAutoScalingGroupInput) {

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-
 	"hive/fsm"
 )
 
@@ -60,20 +58,19 @@ func (l *look) shrink() error {
 	return nil
 }
 
-// renew replaces the oldest instance that has reached its age, one at a time.
+// renew replaces the oldest instance that has reached its age, one at a time, in a group without a maintenance policy.
 func (l *look) renew() error {
-	age := time.Duration(aws.ToInt32(l.def.MaxInstanceLifetime)) * time.Second
-	if age == 0 || l.suspended(ending) || len(l.members) == 0 {
+	if l.def.InstanceMaintenancePolicy != nil || l.suspended(ending) || len(l.members) == 0 {
 		return nil
 	}
 	oldest := slices.MinFunc(l.members, func(a, b fsm.ScalingMember) int { return cmp.Compare(a.Launched, b.Launched) })
 	busy := slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool { return m.State != inService })
-	if busy || l.now.Sub(time.UnixMilli(oldest.Launched)) < age {
+	if busy || !l.aged(&oldest) {
 		return nil
 	}
 	m, err := l.member(string(oldest.Instance))
 	if err == nil {
-		_, err = l.end(m, l.out("its age, which has reached the maximum instance lifetime."))
+		_, err = l.end(m, l.out(tooOld))
 	}
 	return err
 }
@@ -92,13 +89,19 @@ func (l *look) victim() *fsm.ScalingMember {
 			continue
 		}
 		zones[m.Zone]++
-		if !m.Protected {
+		if !m.Protected && (len(l.due) == 0 || l.spares(m)) {
 			from = append(from, m)
 		}
 	}
 	if len(from) == 0 {
 		return nil
 	}
+	from = least(from, func(m *fsm.ScalingMember) int64 {
+		if l.due[m.Instance] != "" {
+			return 0 // it would be replaced anyway
+		}
+		return 1
+	})
 	from = least(from, func(m *fsm.ScalingMember) int64 { return -int64(zones[m.Zone]) })
 	policies := l.def.TerminationPolicies
 	if len(policies) == 0 {

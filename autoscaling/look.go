@@ -29,7 +29,11 @@ type look struct {
 	changed map[fsm.InstanceID]bool
 	serves  map[fsm.InstanceID]bool // instances that come into service or leave it
 	edited  bool                    // the group's record
-	want    int32                   // instances that the group is to have now: more than Desired while a refresh launches before it terminates
+
+	// Only the controller sets the following.
+	want int32                     // capacity that the group is to have now: more than Desired while it launches before it terminates
+	due  map[fsm.InstanceID]string // instances that are to be replaced, with the cause
+	pace pace
 }
 
 // see reads a group. The decision is refused if the group or one of its instances changes meanwhile.

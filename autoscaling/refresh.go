@@ -192,80 +192,44 @@ func (l *look) matches(m *fsm.ScalingMember) bool {
 	})
 }
 
-// refresh goes on with an instance refresh. It returns how many instances the group may have beyond its size meanwhile.
-func (l *look) refresh() (int32, error) {
+// refresh goes on with an instance refresh: it sets the pace, and marks the instances that are due.
+func (l *look) refresh() error {
 	x, err := l.running()
 	if err != nil || x == nil || l.suspended("InstanceRefresh") {
-		return 0, err
+		return err
 	}
 	p := cmp.Or(x.asked.Preferences, &types.RefreshPreferences{})
-	warmup := l.warmup(&sdk.PutScalingPolicyInput{EstimatedInstanceWarmup: p.InstanceWarmup})
-	var next, blocked []*fsm.ScalingMember
+	l.pace = l.paceOf(p)
+	l.pace.began = max(x.Began, x.Rolled)
 	var left []fsm.InstanceID
-	able, busy := int32(0), false // instances that serve, and whether any is on its way
-	for i := range l.members {
-		m := &l.members[i]
-		old := slices.Contains(x.Old, m.Instance)
-		if old {
-			left = append(left, m.Instance)
+	blocked := false
+	for _, m := range l.members {
+		if !slices.Contains(x.Old, m.Instance) {
+			continue
 		}
-		warm := m.State == inService && (old || m.Since < max(x.Began, x.Rolled) || l.now.Sub(time.UnixMilli(m.Since)) >= warmup)
-		if warm {
-			able++
-		}
-		busy = busy || !warm && m.State != standby
+		left = append(left, m.Instance)
 		switch {
-		case !old || m.Ends():
+		case m.Ends():
 		case m.State == standby && p.StandbyInstances != types.StandbyInstancesTerminate, m.Protected && p.ScaleInProtectedInstances != types.ScaleInProtectedInstancesRefresh:
-			if m.State == standby && p.StandbyInstances != types.StandbyInstancesIgnore || m.Protected && p.ScaleInProtectedInstances != types.ScaleInProtectedInstancesIgnore {
-				blocked = append(blocked, m)
-			}
+			blocked = blocked || m.State == standby && p.StandbyInstances != types.StandbyInstancesIgnore || m.Protected && p.ScaleInProtectedInstances != types.ScaleInProtectedInstancesIgnore
 		default:
-			next = append(next, m)
+			l.due[m.Instance] = refreshed
 		}
 	}
 	if len(left) != len(x.Old) {
 		x.Old, x.Moved = left, l.now.UnixMilli()
 		if err := l.record(x); err != nil {
-			return 0, err
+			return err
 		}
 	}
 	switch {
-	case len(next) > 0:
-		return l.replace(next, able, busy, p)
-	case busy || l.size() != l.Desired:
-		return 0, nil
-	case len(blocked) == 0:
-		return 0, l.finishRefresh(x, map[types.InstanceRefreshStatus]types.InstanceRefreshStatus{refreshing: types.InstanceRefreshStatusSuccessful, rollingBack: types.InstanceRefreshStatusRollbackSuccessful}[x.Status], "")
+	case len(l.due) > 0 || !l.settled():
+	case !blocked:
+		return l.finishRefresh(x, map[types.InstanceRefreshStatus]types.InstanceRefreshStatus{refreshing: types.InstanceRefreshStatusSuccessful, rollingBack: types.InstanceRefreshStatusRollbackSuccessful}[x.Status], "")
 	case l.now.Sub(time.UnixMilli(x.Moved)) > refreshPatience:
-		return 0, l.finishRefresh(x, types.InstanceRefreshStatusFailed, "Some instances are in Standby or protected from scale-in.")
+		return l.finishRefresh(x, types.InstanceRefreshStatusFailed, "Some instances are in Standby or protected from scale-in.")
 	}
-	return 0, nil
-}
-
-// replace ends as many of the next instances as can be spared, and returns by how many the group is to grow first.
-func (l *look) replace(next []*fsm.ScalingMember, able int32, busy bool, p *types.RefreshPreferences) (int32, error) {
-	share := func(percent int32) int32 { return int32(int64(l.Desired) * int64(percent) / 100) }
-	least := l.Desired - share(100-*cmp.Or(p.MinHealthyPercentage, aws.Int32(90)))
-	most := *cmp.Or(p.MaxHealthyPercentage, aws.Int32(100))
-	more := int32(0)
-	if most > 100 {
-		more = min(max(share(most-100), 1), int32(len(next)))
-	}
-	spare := able - least
-	if spare < 1 && more == 0 && !busy {
-		spare = 1 // a small group is refreshed one by one
-	}
-	for i, m := range next {
-		if int32(i) >= min(spare, maxAtOnce) {
-			break
-		}
-		if _, err := l.end(m, l.out("an instance refresh.")); err != nil {
-			return 0, err
-		}
-		more = min(more, int32(len(next)-i-1))
-	}
-	return more, nil
+	return nil
 }
 
 func (l *look) finishRefresh(x *refresh, status types.InstanceRefreshStatus, reason string) error {

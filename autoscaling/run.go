@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+
 	"hive/fsm"
 	"hive/internal/tick"
 )
@@ -141,11 +143,14 @@ func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
 		fsm.ScalingGroups.Remove(l.d, l.ScalingGroup.Key())
 		return nil
 	}
-	more, err := l.refresh()
-	if err != nil {
+	l.want, l.due, l.pace = l.Desired, map[fsm.InstanceID]string{}, l.paceOf(&types.RefreshPreferences{})
+	if err := l.refresh(); err != nil {
 		return err
 	}
-	l.want = l.Desired + more
+	l.maintain()
+	if err := l.replace(); err != nil {
+		return err
+	}
 	if err := l.fit(int32(len(launches))); err != nil {
 		return err
 	}
@@ -223,6 +228,9 @@ func (l *look) check(m *fsm.ScalingMember, i fsm.Instance, all map[fsm.InstanceI
 	}
 	if m.Unhealthy == "" || l.suspended(replacing) || l.suspended(ending) {
 		return nil
+	}
+	if l.def.InstanceMaintenancePolicy != nil && m.State == inService && i.State == fsm.InstanceRunning {
+		return nil // maintain replaces it at the policy's pace
 	}
 	_, err := l.end(m, l.out(m.Unhealthy))
 	return err
