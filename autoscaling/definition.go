@@ -34,7 +34,6 @@ var constants = operation.Constants{
 	"CreateAutoScalingGroupInput.DesiredCapacityType":                "units",
 	"CreateAutoScalingGroupInput.DeletionProtection":                 string(types.DeletionProtectionNone),
 	"InstancesDistribution.OnDemandAllocationStrategy":               "prioritized",
-	"LaunchTemplateOverrides.WeightedCapacity":                       "1",
 }
 
 // decode reads a group's definition.
@@ -180,9 +179,12 @@ func (s *Service) checkTemplates(v *fsm.View, owner fsm.AccountID, d *definition
 	if len(p.LaunchTemplate.Overrides) > maxOverrides {
 		return invalid("A MixedInstancesPolicy can have at most %d overrides.", maxOverrides)
 	}
+	if err := checkWeights(p.LaunchTemplate.Overrides); err != nil {
+		return err
+	}
 	for i := range p.LaunchTemplate.Overrides {
 		o := &p.LaunchTemplate.Overrides[i]
-		if err := constants.Supports(codes, o, "ImageId", "InstanceType", "LaunchTemplateSpecification"); err != nil {
+		if err := constants.Supports(codes, o, "ImageId", "InstanceType", "LaunchTemplateSpecification", "WeightedCapacity"); err != nil {
 			return err
 		}
 		if o.LaunchTemplateSpecification != nil {

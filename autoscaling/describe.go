@@ -100,7 +100,7 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 func instanceOut(m fsm.ScalingMember) types.Instance {
 	return types.Instance{
 		InstanceId: aws.String(string(m.Instance)), AvailabilityZone: &m.Zone, InstanceType: &m.Type, LifecycleState: types.LifecycleState(m.State), HealthStatus: aws.String(healthOf(&m)),
-		ProtectedFromScaleIn: &m.Protected, LaunchTemplate: templateOut(&m),
+		ProtectedFromScaleIn: &m.Protected, LaunchTemplate: templateOut(&m), WeightedCapacity: weightOut(&m),
 	}
 }
 
@@ -135,6 +135,7 @@ func (s *Service) DescribeAutoScalingInstances(ctx context.Context, c *principal
 		return types.AutoScalingInstanceDetails{
 			InstanceId: aws.String(string(m.Instance)), AutoScalingGroupName: &m.GroupName, AvailabilityZone: &m.Zone, InstanceType: &m.Type, LifecycleState: &m.State,
 			HealthStatus: aws.String(map[string]string{healthy: "HEALTHY", unhealthy: "UNHEALTHY"}[healthOf(&m)]), ProtectedFromScaleIn: &m.Protected, LaunchTemplate: templateOut(&m),
+			WeightedCapacity: weightOut(&m),
 		}
 	})}, err
 }

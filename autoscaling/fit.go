@@ -14,12 +14,12 @@ func (l *look) fit(launches int32) error {
 	have := l.size() + launches
 	switch {
 	case have < l.want && !l.Ending && !l.suspended(launching) && l.now.UnixMilli() >= l.Retry:
-		return l.grow(have)
-	case have-launches > l.want || l.Ending: // launches beyond the size are cancelled
+		return l.grow(have, launches)
+	case (have-launches > l.want || l.Ending) && l.victim() != nil: // launches beyond the size are cancelled
 		if !l.suspended(ending) || l.Ending {
 			return l.shrink()
 		}
-	case have == l.want && launches == 0:
+	case have >= l.want && launches == 0 && !l.Ending:
 		if l.Why != "" && !slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool { return counts(&m) && m.State != inService }) {
 			l.Why, l.edited = "", true
 		}
@@ -28,12 +28,16 @@ func (l *look) fit(launches int32) error {
 	return nil
 }
 
-// grow begins the launches that are missing.
-func (l *look) grow(have int32) error {
-	for n := have; n < min(l.want, have+maxAtOnce); n++ {
+// grow begins the launches that are missing. With weights it begins one at a time, because only a launch shows which type has room.
+func (l *look) grow(have, launches int32) error {
+	count, step := min(l.want-have, maxAtOnce), int32(1)
+	if weighted(&l.def) {
+		count, step = 1-launches, l.want-have
+	}
+	for n := have; n < have+count; n++ {
 		_, err := l.begin(fsm.ScalingActivity{
 			Status: fsm.ActivityWaits, Description: "Launching a new EC2 instance",
-			Cause: fmt.Sprintf("%s%san instance was started in response to a difference between desired and actual capacity, increasing the capacity from %d to %d.", l.reason(), l.stamp(), n, n+1),
+			Cause: fmt.Sprintf("%s%san instance was started in response to a difference between desired and actual capacity, increasing the capacity from %d to %d.", l.reason(), l.stamp(), n, n+step),
 		})
 		if err != nil {
 			return err
@@ -47,10 +51,10 @@ func (l *look) shrink() error {
 	for range maxAtOnce {
 		size := l.size()
 		m := l.victim()
-		if m == nil || size <= l.want && !l.Ending {
+		if m == nil {
 			return nil
 		}
-		why := fmt.Sprintf("a difference between desired and actual capacity, shrinking the capacity from %d to %d.  %sinstance %s was selected for termination.", size, size-1, l.stamp(), m.Instance)
+		why := fmt.Sprintf("a difference between desired and actual capacity, shrinking the capacity from %d to %d.  %sinstance %s was selected for termination.", size, size-units(m), l.stamp(), m.Instance)
 		if _, err := l.end(m, l.reason()+l.out(why)); err != nil {
 			return err
 		}
@@ -76,10 +80,10 @@ func (l *look) renew() error {
 }
 
 // victim returns the instance that is terminated next. A group that is deleted terminates all, others only those that count for their size
-// and are not protected.
+// and are not protected, and without which it still has the capacity that it wants.
 func (l *look) victim() *fsm.ScalingMember {
 	var from []*fsm.ScalingMember
-	zones := map[string]int{}
+	zones, surplus := map[string]int32{}, l.size()-l.want
 	for i := range l.members {
 		m := &l.members[i]
 		if l.Ending && !m.Ends() {
@@ -88,8 +92,8 @@ func (l *look) victim() *fsm.ScalingMember {
 		if !counts(m) {
 			continue
 		}
-		zones[m.Zone]++
-		if !m.Protected && (len(l.due) == 0 || l.spares(m)) {
+		zones[m.Zone] += units(m)
+		if !m.Protected && units(m) <= surplus && (len(l.due) == 0 || l.spares(m)) {
 			from = append(from, m)
 		}
 	}

@@ -236,17 +236,17 @@ func (s *Service) launched(a fsm.ScalingActivity) (id fsm.InstanceID, err error)
 // launchOperation is the operation whose client tokens are those of launches.
 const launchOperation = "RunInstances"
 
-// tries returns the launches that can be tried for the next instance: in the zone with the fewest instances first, and there by priority.
+// tries returns the launches that can be tried for the next instance: in the zone with the least capacity first, and there by priority.
 func (s *Service) tries(w *work) (out []*ec2.RunInstancesInput, err error) {
 	return out, s.cfg.Control.View(func(v *fsm.View) error {
 		sites, err := sitesOf(v, w.group.Account, &w.def)
 		if err != nil {
 			return err
 		}
-		zones := map[string]int{}
+		zones := map[string]int32{}
 		for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(w.group.ID)) {
 			if counts(&m) {
-				zones[m.Zone]++
+				zones[m.Zone] += units(&m)
 			}
 		}
 		order.Stable(sites, func(a, b site) int { return cmp.Compare(zones[a.zone], zones[b.zone]) })
@@ -282,6 +282,7 @@ func (s *Service) arrived(ctx context.Context, a fsm.ScalingActivity, id fsm.Ins
 			m.Launched = l.now.UnixMilli()
 		}
 		setTemplate(d.View(), &m)
+		m.Weight = l.weigh(&m)
 		now.Instance, now.Status, now.Description = id, fsm.ActivityPreService, "Launching a new EC2 instance: "+string(id)
 		now.Details = fmt.Sprintf(`{"Subnet ID":%q,"Availability Zone":%q}`, i.Subnet, i.Zone)
 		fsm.ScalingActivities.Save(d, now.Key(), now)

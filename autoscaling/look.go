@@ -111,11 +111,11 @@ func (l *look) drop(id fsm.InstanceID) {
 	fsm.ScalingMembers.Remove(l.d, id)
 }
 
-// size is the number of instances that count for the group's capacity.
+// size is the group's capacity: the units of the instances that count for it.
 func (l *look) size() (n int32) {
 	for _, m := range l.members {
 		if counts(&m) {
-			n++
+			n += units(&m)
 		}
 	}
 	return n
@@ -155,7 +155,7 @@ func (l *look) end(m *fsm.ScalingMember, cause string) (fsm.ScalingActivity, err
 	return a, nil
 }
 
-// resize changes the wanted number of instances. why precedes "changing the desired capacity".
+// resize changes the desired capacity. why precedes "changing the desired capacity".
 func (l *look) resize(desired int32, why string) {
 	if desired == l.Desired {
 		return

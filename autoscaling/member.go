@@ -58,7 +58,7 @@ func (s *Service) TerminateInstanceInAutoScalingGroup(
 				return invalid("Currently, desiredSize equals minSize (%d). Terminating instance without replacement will violate group's min size constraint. "+
 					"Either set shouldDecrementDesiredCapacity flag to false or lower group's min size.", l.Min)
 			}
-			l.Desired, l.Scaled, l.edited = was-1, l.now.UnixMilli(), true
+			l.Desired, l.Scaled, l.edited = l.lessBy(m), l.now.UnixMilli(), true
 			why = fmt.Sprintf("a user request, shrinking the capacity from %d to %d.", was, l.Desired)
 		}
 		a, err := l.end(m, l.out(why))
@@ -156,13 +156,14 @@ func (s *Service) AttachInstances(ctx context.Context, c *principal.Caller, in *
 		if l.Ending {
 			return bad("ScalingActivityInProgress", "AutoScalingGroup by this name is pending delete - The group %s is being deleted", l.Name)
 		}
-		if n := int32(len(ids)); l.Desired+n > l.Max {
-			return invalid("AutoScalingGroup %s has min-size=%d, max-size=%d, and desired-size=%d. To attach %d more instance(s), please update the AutoScalingGroup sizes appropriately.", l.Name, l.Min, l.Max, l.Desired, n)
-		}
+		was := l.Desired
 		for _, id := range ids {
 			if err := l.attach(fsm.InstanceID(id)); err != nil {
 				return err
 			}
+		}
+		if l.Desired > l.Max || l.Desired < was {
+			return invalid("AutoScalingGroup %s has min-size=%d, max-size=%d, and desired-size=%d. To attach %d more instance(s), please update the AutoScalingGroup sizes appropriately.", l.Name, l.Min, l.Max, was, len(ids))
 		}
 		l.save()
 		return nil
@@ -195,14 +196,15 @@ func (l *look) attach(id fsm.InstanceID) error {
 	m := fsm.ScalingMember{
 		Instance: id, Group: l.ScalingGroup.ID, Account: l.Account, GroupName: l.Name, Zone: i.Zone, Type: i.Type, Launched: i.Created, Protected: aws.ToBool(l.def.NewInstancesProtectedFromScaleIn),
 	}
+	m.Weight = l.weigh(&m)
 	a, err := l.begin(fsm.ScalingActivity{
 		Status: fsm.ActivityInProgress, Instance: id, Description: "Attaching an existing EC2 instance: " + string(id), Details: details(&m),
-		Cause: fmt.Sprintf("%san instance was attached in response to a user request, increasing the capacity from %d to %d.", l.stamp(), l.Desired, l.Desired+1),
+		Cause: fmt.Sprintf("%san instance was attached in response to a user request, increasing the capacity from %d to %d.", l.stamp(), l.Desired, l.Desired+units(&m)),
 	})
 	if err != nil {
 		return err
 	}
-	l.Desired++
+	l.Desired += units(&m)
 	m.Activity = a.Number
 	l.enter(&m, pending)
 	l.members = append(l.members, m)
@@ -225,8 +227,8 @@ func (s *Service) DetachInstances(ctx context.Context, c *principal.Caller, in *
 			if l.Desired <= l.Min {
 				return invalid("AutoScalingGroup %s has min-size=%d, max-size=%d, and desired-size=%d. To detach 1 instance, please update the AutoScalingGroup sizes appropriately.", l.Name, l.Min, l.Max, l.Desired)
 			}
-			cause = fmt.Sprintf("%sinstance %s was detached in response to a user request, shrinking the capacity from %d to %d.", l.stamp(), m.Instance, l.Desired, l.Desired-1)
-			l.Desired--
+			cause = fmt.Sprintf("%sinstance %s was detached in response to a user request, shrinking the capacity from %d to %d.", l.stamp(), m.Instance, l.Desired, l.lessBy(m))
+			l.Desired = l.lessBy(m)
 		}
 		l.finish(m, fsm.ActivityCancelled, "The instance was detached.")
 		a, err := l.begin(fsm.ScalingActivity{

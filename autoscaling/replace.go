@@ -2,6 +2,7 @@ package autoscaling
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -79,10 +80,10 @@ func (l *look) spares(m *fsm.ScalingMember) bool {
 	if !l.ready(m) {
 		return true
 	}
-	left := int32(-1)
+	left := -units(m)
 	for i := range l.members {
 		if l.ready(&l.members[i]) {
-			left++
+			left += units(&l.members[i])
 		}
 	}
 	return left >= l.pace.least
@@ -117,7 +118,7 @@ func (l *look) replace() error {
 		return nil
 	}
 	force := !l.pace.launchFirst && l.settled() // a small group is replaced one by one
-	ended, waiting := 0, int32(0)
+	ended, waiting, lightest := 0, int32(0), int32(math.MaxInt32)
 	for _, m := range l.dueMembers() {
 		if ended < maxAtOnce && (l.spares(m) || force && ended == 0) {
 			if _, err := l.end(m, l.out(l.due[m.Instance])); err != nil {
@@ -125,11 +126,11 @@ func (l *look) replace() error {
 			}
 			ended++
 		} else if counts(m) {
-			waiting++
+			waiting, lightest = waiting+units(m), min(lightest, units(m))
 		}
 	}
 	if waiting > 0 && l.pace.launchFirst {
-		l.want = max(l.Desired+min(l.pace.most-l.Desired, waiting), l.pace.least+1)
+		l.want = max(l.Desired+min(l.pace.most-l.Desired, waiting), l.pace.least+lightest)
 	}
 	return nil
 }

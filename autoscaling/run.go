@@ -127,11 +127,15 @@ func (s *Service) converge(ctx context.Context, g *fsm.ScalingGroup, impaired ma
 
 // follow decides what follows from the state.
 func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
+	if !l.reweigh() {
+		l.save()
+		return nil
+	}
 	for _, m := range append([]fsm.ScalingMember(nil), l.members...) {
 		if err := l.followOne(m.Instance, impaired); err != nil {
 			return err
 		}
-		if len(l.changed) == maxChanges {
+		if len(l.changed) >= maxChanges {
 			break
 		}
 	}

@@ -50,13 +50,13 @@ func (s *Service) EnterStandby(ctx context.Context, c *principal.Caller, in *sdk
 			if l.Desired <= l.Min {
 				return invalid("AutoScalingGroup %s has min-size=%d, max-size=%d, and desired-size=%d. To place into standby 1 instance, please update the AutoScalingGroup sizes appropriately.", l.Name, l.Min, l.Max, l.Desired)
 			}
-			cause = fmt.Sprintf("to standby in response to a user request, shrinking the capacity from %d to %d.", l.Desired, l.Desired-1)
+			cause = fmt.Sprintf("to standby in response to a user request, shrinking the capacity from %d to %d.", l.Desired, l.lessBy(m))
 		}
 		if err := x.note(l, m, "to Standby", cause); err != nil {
 			return err
 		}
 		if *in.ShouldDecrementDesiredCapacity {
-			l.Desired--
+			l.Desired = l.lessBy(m)
 		}
 		l.enter(m, standby)
 		return nil
@@ -71,13 +71,13 @@ func (s *Service) ExitStandby(ctx context.Context, c *principal.Caller, in *sdk.
 		if m.State != standby {
 			return invalid("The instance %s is not in Standby.", m.Instance)
 		}
-		if l.Desired >= l.Max {
+		if l.Desired > l.Max-units(m) {
 			return invalid("AutoScalingGroup %s has min-size=%d, max-size=%d, and desired-size=%d. To take out of standby 1 instance, please update the AutoScalingGroup sizes appropriately.", l.Name, l.Min, l.Max, l.Desired)
 		}
-		if err := x.note(l, m, "out of Standby", fmt.Sprintf("out of standby in response to a user request, increasing the capacity from %d to %d.", l.Desired, l.Desired+1)); err != nil {
+		if err := x.note(l, m, "out of Standby", fmt.Sprintf("out of standby in response to a user request, increasing the capacity from %d to %d.", l.Desired, l.Desired+units(m))); err != nil {
 			return err
 		}
-		l.Desired++
+		l.Desired += units(m)
 		m.Activity = 0
 		l.enter(m, pending)
 		return nil

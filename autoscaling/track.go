@@ -246,21 +246,22 @@ func (s *Service) measure(ctx context.Context, g *fsm.ScalingGroup) error {
 	}
 	all := map[string]float64{
 		"GroupMinSize": float64(g.Min), "GroupMaxSize": float64(g.Max), "GroupDesiredCapacity": float64(g.Desired),
-		"GroupInServiceInstances": 0, "GroupPendingInstances": 0, "GroupStandbyInstances": 0, "GroupTerminatingInstances": 0, "GroupTotalInstances": 0,
+	}
+	for _, state := range []string{"InService", "Pending", "Standby", "Terminating", "Total"} {
+		all["Group"+state+"Instances"], all["Group"+state+"Capacity"] = 0, 0
 	}
 	err := s.cfg.Control.View(func(v *fsm.View) error {
 		for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
 			state, _, _ := strings.Cut(m.State, ":") // without Wait
-			all["Group"+state+"Instances"]++
-			all["GroupTotalInstances"]++
+			for _, name := range []string{"Group" + state, "GroupTotal"} {
+				all[name+"Instances"]++
+				all[name+"Capacity"] += float64(units(&m))
+			}
 		}
 		return nil
 	})
 	if err != nil {
 		return err
-	}
-	for _, state := range []string{"InService", "Pending", "Standby", "Terminating", "Total"} {
-		all["Group"+state+"Capacity"] = all["Group"+state+"Instances"] // every instance has the weight 1
 	}
 	maps.DeleteFunc(all, func(name string, _ float64) bool { return !slices.Contains(g.Metrics, name) })
 	return s.cfg.Metrics.Put(ctx, g.Account, g.Name, s.cfg.Clock(), all)
@@ -312,7 +313,8 @@ func (s *Service) aim(ctx context.Context, g *fsm.ScalingGroup, members []fsm.Sc
 			return g.Desired, "", nil
 		}
 	}
-	n := math.Ceil(float64(max(len(members), 1)) * value / *t.TargetValue)
+	l.members = members
+	n := math.Ceil(float64(max(l.size(), 1)) * value / *t.TargetValue)
 	why := fmt.Sprintf("the target tracking policy %s, whose metric was %.4g for a target of %.4g,", p.Name, value, *t.TargetValue)
 	if last > *t.TargetValue {
 		return max(g.Desired, int32(min(n, math.MaxInt32/2))), why, nil
