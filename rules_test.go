@@ -368,7 +368,7 @@ func testRooms(name string) []string {
 	case name == "hive/dlm", name == "hive/elb":
 		return []string{"hive/ec2"} // policies that really take snapshots, load balancers whose interfaces are real
 	case name == "hive/autoscaling":
-		return []string{"hive/ec2", "hive/elb"} // groups that really launch, for load balancers
+		return []string{"hive/ec2", "hive/elb", "hive/iam"} // groups that really launch, for load balancers, with real roles
 	case strings.HasPrefix(name, "hive/awsd"):
 		return []string{"hive/awsd/...", "hive/iam/..."}
 	case strings.HasPrefix(name, "hive/internal/"):

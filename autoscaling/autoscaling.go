@@ -41,6 +41,7 @@ type Config struct {
 	Compute Compute
 	Metrics Metrics
 	Targets Targets
+	Roles   Roles
 	Clock   func() time.Time
 	Rand    io.Reader // safe for concurrent use
 	Log     *slog.Logger
@@ -82,6 +83,11 @@ func invalid(format string, args ...any) *protocol.Error {
 }
 
 func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
+
+// root returns the root user of an account, as whom its groups call other services.
+func (s *Service) root(owner fsm.AccountID) *principal.Caller {
+	return &principal.Caller{Account: string(owner), ARN: principal.RootARN(string(owner)), UserID: string(owner), Root: true, Region: s.cfg.Region}
+}
 
 func moment(ms int64) *time.Time {
 	if ms == 0 {

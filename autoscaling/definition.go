@@ -106,6 +106,9 @@ func (s *Service) define(v *fsm.View, owner fsm.AccountID, old []byte, in any) (
 	if raw, err = json.Marshal(members); err == nil && len(raw) > maxDefinition {
 		err = invalid("The definition of the group is longer than %d bytes.", maxDefinition)
 	}
+	if err == nil && more["ServiceLinkedRoleARN"] != nil {
+		err = checkRole(v, owner, d.ServiceLinkedRoleARN)
+	}
 	if err == nil && more["TargetGroupARNs"] != nil {
 		err = s.checkTargets(v, owner, d.TargetGroupARNs)
 	}
@@ -140,9 +143,6 @@ func (s *Service) checkDefinition(v *fsm.View, owner fsm.AccountID, d *definitio
 		if !slices.Contains(terminationPolicies, p) {
 			return invalid("Valid termination policies are: %s. %s is not one of them.", strings.Join(terminationPolicies, ", "), p)
 		}
-	}
-	if role := d.ServiceLinkedRoleARN; role != nil && !strings.HasPrefix(*role, "arn:aws:iam::"+string(owner)+":role/aws-service-role/autoscaling.amazonaws.com/") {
-		return invalid("The service-linked role ARN %s is not valid.", *role)
 	}
 	if err := checkMaintenance(d); err != nil {
 		return err

@@ -73,7 +73,7 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 		HealthCheckType: cmp.Or(d.HealthCheckType, aws.String("EC2")), HealthCheckGracePeriod: cmp.Or(d.HealthCheckGracePeriod, new(int32)),
 		LaunchTemplate: d.LaunchTemplate, MixedInstancesPolicy: d.MixedInstancesPolicy, MaxInstanceLifetime: d.MaxInstanceLifetime, CapacityRebalance: d.CapacityRebalance, Context: d.Context, PlacementGroup: d.PlacementGroup,
 		NewInstancesProtectedFromScaleIn: cmp.Or(d.NewInstancesProtectedFromScaleIn, new(bool)), TerminationPolicies: d.TerminationPolicies,
-		ServiceLinkedRoleARN:         cmp.Or(d.ServiceLinkedRoleARN, aws.String("arn:aws:iam::"+string(g.Account)+":role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling")),
+		ServiceLinkedRoleARN:         cmp.Or(d.ServiceLinkedRoleARN, aws.String(defaultRoleARN(g.Account))),
 		AvailabilityZoneDistribution: &types.AvailabilityZoneDistribution{CapacityDistributionStrategy: types.CapacityDistributionStrategyBalancedBestEffort},
 		TargetGroupARNs:              append([]string{}, d.TargetGroupARNs...), LoadBalancerNames: []string{}, TrafficSources: []types.TrafficSourceIdentifier{},
 		Instances: operation.Each(r.members, instanceOut), EnabledMetrics: metricsOut(&g), SuspendedProcesses: []types.SuspendedProcess{},

@@ -55,6 +55,14 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 	if err := s.tryLaunch(ctx, &g); err != nil {
 		return nil, err
 	}
+	for _, h := range in.LifecycleHookSpecificationList { // a request that is refused must not leave a role
+		if err := checkHook(&h); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.linkRole(ctx, g.Account); err != nil {
+		return nil, err
+	}
 	return &sdk.CreateAutoScalingGroupOutput{}, s.change(ctx, func(d *fsm.Draft) error {
 		if _, exists := fsm.ScalingGroups.Read(d, g.Key()); exists {
 			return nameIsFree(d.View(), &g)

@@ -27,6 +27,7 @@ import (
 	"hive/ec2/ec2test"
 	"hive/elb"
 	"hive/fsm"
+	"hive/iam"
 	"hive/iam/actions"
 	"hive/iam/principal"
 )
@@ -36,6 +37,7 @@ type rig struct {
 	*ec2test.Rig
 	ec2      *ec2.Service
 	elb      *elb.Service
+	iam      *iam.Service
 	scaling  *Service
 	client   *sdk.Client // alice's
 	bob      *sdk.Client
@@ -63,7 +65,8 @@ func newRig(t testing.TB) *rig {
 		Scratch: t.TempDir(),
 	})
 	r.elb = elb.New(elb.Config{Region: ec2test.Region, Control: r.Group, Network: r.ec2, Clock: r.Now, Rand: ec2test.Random(), Log: log})
-	r.scaling = New(Config{Region: ec2test.Region, Control: r.Group, Leads: func() bool { return true }, Changed: r.Group.Changed, Compute: r, Metrics: r, Targets: r.elb, Clock: r.Now, Rand: ec2test.Random(), Log: log})
+	r.iam = iam.New(iam.Config{Group: r.Group, Clock: r.Now, Rand: ec2test.Random(), Log: log})
+	r.scaling = New(Config{Region: ec2test.Region, Control: r.Group, Leads: func() bool { return true }, Changed: r.Group.Changed, Compute: r, Metrics: r, Targets: r.elb, Roles: r.iam, Clock: r.Now, Rand: ec2test.Random(), Log: log})
 	r.Serve(r.ec2)
 	door := awsd.New(awsd.Config{Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{}, Services: []awsd.Service{
 		{API: autoscalingapi.API(), Handlers: autoscalingapi.Bind(r.scaling), Access: actions.New(ec2test.Region, r.Group.View).Access("autoscaling")},

@@ -139,9 +139,8 @@ func (s *Service) latest(ctx context.Context, a *alarm, aggregation string) (flo
 // values returns what queries find in the time up to now, the newest value first.
 func (s *Service) values(ctx context.Context, owner fsm.AccountID, queries []cwtypes.MetricDataQuery, within time.Duration) (out [][]float64, err error) {
 	now := s.cfg.Clock()
-	root := &principal.Caller{Account: string(owner), ARN: principal.RootARN(string(owner)), UserID: string(owner), Root: true, Region: s.cfg.Region}
 	for some := range slices.Chunk(queries, maxQueries) {
-		found, err := s.cfg.Metrics.GetMetricData(ctx, root, &cloudwatch.GetMetricDataInput{StartTime: aws.Time(now.Add(-within)), EndTime: &now, MetricDataQueries: some})
+		found, err := s.cfg.Metrics.GetMetricData(ctx, s.root(owner), &cloudwatch.GetMetricDataInput{StartTime: aws.Time(now.Add(-within)), EndTime: &now, MetricDataQueries: some})
 		if err != nil {
 			return nil, err
 		}
