@@ -39,6 +39,7 @@ type Config struct {
 	Leads   func() bool     // whether this node leads it, and so keeps the groups at their sizes
 	Changed func(...fsm.AnyTable) <-chan struct{}
 	Compute Compute
+	Types   InstanceTypes
 	Metrics Metrics
 	Targets Targets
 	Roles   Roles

@@ -31,9 +31,7 @@ const (
 var constants = operation.Constants{
 	"AvailabilityZoneDistribution.CapacityDistributionStrategy":      string(types.CapacityDistributionStrategyBalancedBestEffort),
 	"CapacityReservationSpecification.CapacityReservationPreference": string(types.CapacityReservationPreferenceDefault),
-	"CreateAutoScalingGroupInput.DesiredCapacityType":                "units",
 	"CreateAutoScalingGroupInput.DeletionProtection":                 string(types.DeletionProtectionNone),
-	"InstancesDistribution.OnDemandAllocationStrategy":               "prioritized",
 }
 
 // decode reads a group's definition.
@@ -121,7 +119,7 @@ func (s *Service) checkDefinition(v *fsm.View, owner fsm.AccountID, d *definitio
 	if d.LaunchConfigurationName != nil || d.InstanceId != nil {
 		return invalid("Launch configurations are not supported: use a launch template.")
 	}
-	err := constants.Supports(codes, d, "AvailabilityZones", "CapacityRebalance", "Context", "DefaultCooldown", "DefaultInstanceWarmup", "HealthCheckGracePeriod", "HealthCheckType", "InstanceMaintenancePolicy",
+	err := constants.Supports(codes, d, "AvailabilityZones", "CapacityRebalance", "Context", "DefaultCooldown", "DefaultInstanceWarmup", "DesiredCapacityType", "HealthCheckGracePeriod", "HealthCheckType", "InstanceMaintenancePolicy",
 		"LaunchTemplate", "MaxInstanceLifetime", "MixedInstancesPolicy", "NewInstancesProtectedFromScaleIn", "PlacementGroup", "ServiceLinkedRoleARN", "TargetGroupARNs", "TerminationPolicies", "VPCZoneIdentifier")
 	if err != nil {
 		return err
@@ -150,7 +148,10 @@ func (s *Service) checkDefinition(v *fsm.View, owner fsm.AccountID, d *definitio
 	if _, err := sitesOf(v, owner, d); err != nil {
 		return err
 	}
-	return s.checkTemplates(v, owner, d)
+	if err := s.checkTemplates(v, owner, d); err != nil {
+		return err
+	}
+	return checkRequirements(d)
 }
 
 // checkTemplates looks up the launch templates of a definition.
@@ -172,7 +173,7 @@ func (s *Service) checkTemplates(v *fsm.View, owner fsm.AccountID, d *definition
 		if n := x.OnDemandPercentageAboveBaseCapacity; n != nil && *n != onDemand {
 			return invalid("There are no Spot Instances here: OnDemandPercentageAboveBaseCapacity must be %d.", onDemand)
 		}
-		if err := constants.Supports(codes, x, "OnDemandBaseCapacity", "OnDemandPercentageAboveBaseCapacity", "SpotAllocationStrategy", "SpotInstancePools", "SpotMaxPrice"); err != nil {
+		if err := constants.Supports(codes, x, "OnDemandAllocationStrategy", "OnDemandBaseCapacity", "OnDemandPercentageAboveBaseCapacity", "SpotAllocationStrategy", "SpotInstancePools", "SpotMaxPrice"); err != nil {
 			return err
 		}
 	}
@@ -184,7 +185,7 @@ func (s *Service) checkTemplates(v *fsm.View, owner fsm.AccountID, d *definition
 	}
 	for i := range p.LaunchTemplate.Overrides {
 		o := &p.LaunchTemplate.Overrides[i]
-		if err := constants.Supports(codes, o, "ImageId", "InstanceType", "LaunchTemplateSpecification", "WeightedCapacity"); err != nil {
+		if err := constants.Supports(codes, o, "ImageId", "InstanceRequirements", "InstanceType", "LaunchTemplateSpecification", "WeightedCapacity"); err != nil {
 			return err
 		}
 		if o.LaunchTemplateSpecification != nil {

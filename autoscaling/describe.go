@@ -69,7 +69,7 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 	out := types.AutoScalingGroup{
 		AutoScalingGroupName: &g.Name, AutoScalingGroupARN: aws.String(g.ARN(s.cfg.Region)), CreatedTime: moment(g.Created), MinSize: &g.Min, MaxSize: &g.Max, DesiredCapacity: &g.Desired,
 		AvailabilityZones: append([]string{}, r.zones...), VPCZoneIdentifier: aws.String(aws.ToString(d.VPCZoneIdentifier)),
-		DefaultCooldown: aws.Int32(cooldown(&d)), DefaultInstanceWarmup: d.DefaultInstanceWarmup, InstanceMaintenancePolicy: d.InstanceMaintenancePolicy,
+		DefaultCooldown: aws.Int32(cooldown(&d)), DefaultInstanceWarmup: d.DefaultInstanceWarmup, InstanceMaintenancePolicy: d.InstanceMaintenancePolicy, DesiredCapacityType: d.DesiredCapacityType,
 		HealthCheckType: cmp.Or(d.HealthCheckType, aws.String("EC2")), HealthCheckGracePeriod: cmp.Or(d.HealthCheckGracePeriod, new(int32)),
 		LaunchTemplate: d.LaunchTemplate, MixedInstancesPolicy: d.MixedInstancesPolicy, MaxInstanceLifetime: d.MaxInstanceLifetime, CapacityRebalance: d.CapacityRebalance, Context: d.Context, PlacementGroup: d.PlacementGroup,
 		NewInstancesProtectedFromScaleIn: cmp.Or(d.NewInstancesProtectedFromScaleIn, new(bool)), TerminationPolicies: d.TerminationPolicies,

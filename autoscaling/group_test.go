@@ -154,7 +154,7 @@ func TestALaunchHappensOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tries, err := r.scaling.tries(&work{group: g, def: def})
+	tries, err := r.scaling.tries(t.Context(), &work{group: g, def: def})
 	if err != nil {
 		t.Fatal(err)
 	}

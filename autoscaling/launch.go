@@ -35,7 +35,16 @@ type recipe struct {
 	template types.LaunchTemplateSpecification
 	typ      string // "": the template's
 	image    *string
-	group    *string // placement group
+	group    *string                     // placement group
+	needs    *types.InstanceRequirements // what the type must meet, if the group does not name it
+}
+
+// launch returns the launch of one instance, anywhere.
+func (r recipe) launch() *ec2.RunInstancesInput {
+	return &ec2.RunInstancesInput{
+		MinCount: aws.Int32(1), MaxCount: aws.Int32(1), ImageId: r.image, InstanceType: ec2types.InstanceType(r.typ),
+		LaunchTemplate: &ec2types.LaunchTemplateSpecification{LaunchTemplateId: r.template.LaunchTemplateId, Version: r.template.Version},
+	}
 }
 
 // recipesOf returns the recipes of a definition. The first has priority.
@@ -46,7 +55,7 @@ func recipesOf(d *definition) []recipe {
 	var out []recipe
 	p := d.MixedInstancesPolicy.LaunchTemplate
 	for _, o := range p.Overrides {
-		out = append(out, recipe{*cmp.Or(o.LaunchTemplateSpecification, p.LaunchTemplateSpecification), aws.ToString(o.InstanceType), o.ImageId, d.PlacementGroup})
+		out = append(out, recipe{*cmp.Or(o.LaunchTemplateSpecification, p.LaunchTemplateSpecification), aws.ToString(o.InstanceType), o.ImageId, d.PlacementGroup, o.InstanceRequirements})
 	}
 	if len(out) == 0 {
 		out = append(out, recipe{template: *p.LaunchTemplateSpecification, group: d.PlacementGroup})
@@ -56,10 +65,7 @@ func recipesOf(d *definition) []recipe {
 
 // request returns the launch of one instance.
 func request(v *fsm.View, g *fsm.ScalingGroup, r recipe, at site) (*ec2.RunInstancesInput, error) {
-	in := &ec2.RunInstancesInput{
-		MinCount: aws.Int32(1), MaxCount: aws.Int32(1), ImageId: r.image, InstanceType: ec2types.InstanceType(r.typ),
-		LaunchTemplate: &ec2types.LaunchTemplateSpecification{LaunchTemplateId: r.template.LaunchTemplateId, Version: r.template.Version},
-	}
+	in := r.launch()
 	full, err := launchtemplate.Join(v, g.Account, in)
 	if err != nil {
 		return nil, err
@@ -99,6 +105,18 @@ func (s *Service) tryLaunch(ctx context.Context, g *fsm.ScalingGroup) error {
 	if err != nil {
 		return err
 	}
+	recipes, err := s.recipes(ctx, g.Account, &d)
+	if err != nil {
+		return err
+	}
+	if byAttributes(&d) { // one type is enough to try an override
+		tried := map[*types.InstanceRequirements]bool{}
+		recipes = slices.DeleteFunc(recipes, func(r recipe) bool {
+			again := tried[r.needs]
+			tried[r.needs] = true
+			return again
+		})
+	}
 	var all []*ec2.RunInstancesInput
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		all = nil
@@ -106,7 +124,7 @@ func (s *Service) tryLaunch(ctx context.Context, g *fsm.ScalingGroup) error {
 		if err != nil {
 			return err
 		}
-		for _, r := range recipesOf(&d) {
+		for _, r := range recipes {
 			in, err := request(v, g, r, sites[0])
 			if err != nil {
 				return malformed(err)
@@ -191,7 +209,7 @@ func (s *Service) launch(ctx context.Context, w *work, a fsm.ScalingActivity) er
 	if id != "" {
 		return s.arrived(ctx, a, id)
 	}
-	tries, err := s.tries(w)
+	tries, err := s.tries(ctx, w)
 	var refused error
 	for _, in := range tries {
 		in.ClientToken = &a.ID
@@ -237,7 +255,11 @@ func (s *Service) launched(a fsm.ScalingActivity) (id fsm.InstanceID, err error)
 const launchOperation = "RunInstances"
 
 // tries returns the launches that can be tried for the next instance: in the zone with the least capacity first, and there by priority.
-func (s *Service) tries(w *work) (out []*ec2.RunInstancesInput, err error) {
+func (s *Service) tries(ctx context.Context, w *work) (out []*ec2.RunInstancesInput, err error) {
+	recipes, err := s.recipes(ctx, w.group.Account, &w.def)
+	if err != nil {
+		return nil, err
+	}
 	return out, s.cfg.Control.View(func(v *fsm.View) error {
 		sites, err := sitesOf(v, w.group.Account, &w.def)
 		if err != nil {
@@ -251,7 +273,7 @@ func (s *Service) tries(w *work) (out []*ec2.RunInstancesInput, err error) {
 		}
 		order.Stable(sites, func(a, b site) int { return cmp.Compare(zones[a.zone], zones[b.zone]) })
 		for _, at := range sites {
-			for _, r := range recipesOf(&w.def) {
+			for _, r := range recipes {
 				in, err := request(v, &w.group, r, at)
 				if err != nil {
 					return err

@@ -156,7 +156,11 @@ func (l *look) newRefresh(in *sdk.StartInstanceRefreshInput) (*refresh, error) {
 			return nil, err
 		}
 	}
-	x.choose(l, aws.ToBool(cmp.Or(in.Preferences, &types.RefreshPreferences{}).SkipMatching))
+	skips := aws.ToBool(cmp.Or(in.Preferences, &types.RefreshPreferences{}).SkipMatching)
+	if skips && byAttributes(&l.def) {
+		return nil, invalid("The parameter SkipMatching is not supported: leave it out, or name instance types in place of InstanceRequirements.")
+	}
+	x.choose(l, skips)
 	return x, nil
 }
 

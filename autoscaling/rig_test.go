@@ -66,7 +66,7 @@ func newRig(t testing.TB) *rig {
 	})
 	r.elb = elb.New(elb.Config{Region: ec2test.Region, Control: r.Group, Network: r.ec2, Clock: r.Now, Rand: ec2test.Random(), Log: log})
 	r.iam = iam.New(iam.Config{Group: r.Group, Clock: r.Now, Rand: ec2test.Random(), Log: log})
-	r.scaling = New(Config{Region: ec2test.Region, Control: r.Group, Leads: func() bool { return true }, Changed: r.Group.Changed, Compute: r, Metrics: r, Targets: r.elb, Roles: r.iam, Clock: r.Now, Rand: ec2test.Random(), Log: log})
+	r.scaling = New(Config{Region: ec2test.Region, Control: r.Group, Leads: func() bool { return true }, Changed: r.Group.Changed, Compute: r, Types: r.ec2, Metrics: r, Targets: r.elb, Roles: r.iam, Clock: r.Now, Rand: ec2test.Random(), Log: log})
 	r.Serve(r.ec2)
 	door := awsd.New(awsd.Config{Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{}, Services: []awsd.Service{
 		{API: autoscalingapi.API(), Handlers: autoscalingapi.Bind(r.scaling), Access: actions.New(ec2test.Region, r.Group.View).Access("autoscaling")},

@@ -22,7 +22,9 @@ func overridesOf(d *definition) []types.LaunchTemplateOverrides {
 func hasWeight(o types.LaunchTemplateOverrides) bool { return o.WeightedCapacity != nil }
 
 // weighted tells whether a group's sizes are in other units than instances.
-func weighted(d *definition) bool { return slices.ContainsFunc(overridesOf(d), hasWeight) }
+func weighted(d *definition) bool {
+	return capacityType(d) != inUnits || slices.ContainsFunc(overridesOf(d), hasWeight)
+}
 
 // checkWeights refuses overrides unless none has a weight, or each instance type has exactly one.
 func checkWeights(all []types.LaunchTemplateOverrides) error {
@@ -47,6 +49,16 @@ func checkWeights(all []types.LaunchTemplateOverrides) error {
 func (l *look) weigh(m *fsm.ScalingMember) int32 {
 	if !weighted(&l.def) {
 		return 0
+	}
+	if kind := capacityType(&l.def); kind != inUnits {
+		i, ok := fsm.Instances.Get(l.d.View(), m.Instance)
+		switch {
+		case !ok:
+			return m.Weight
+		case kind == inVCPUs:
+			return int32(i.VCPUs)
+		}
+		return int32(i.Memory)
 	}
 	for _, o := range overridesOf(&l.def) {
 		if n, err := strconv.ParseInt(*o.WeightedCapacity, 10, 32); err == nil && *o.InstanceType == m.Type {

@@ -87,6 +87,9 @@ func placeKeys(subnets *string) []fact {
 func (r *request) needScaledLaunch(template *types.LaunchTemplateSpecification, mixed *types.MixedInstancesPolicy, subnets, group *string) {
 	var all []*ec2.RunInstancesInput
 	add := func(t *types.LaunchTemplateSpecification, o types.LaunchTemplateOverrides) {
+		if o.InstanceRequirements != nil {
+			o.InstanceType = aws.String("*") // the type is not known yet, so a policy that allows only some types must not allow this launch
+		}
 		if t != nil {
 			all = append(all, &ec2.RunInstancesInput{ImageId: o.ImageId, InstanceType: ec2types.InstanceType(aws.ToString(o.InstanceType)), LaunchTemplate: &ec2types.LaunchTemplateSpecification{
 				LaunchTemplateId: t.LaunchTemplateId, LaunchTemplateName: t.LaunchTemplateName, Version: t.Version,

@@ -35,6 +35,11 @@ func TestAScalingGroupNeedsWhatItWillLaunch(t *testing.T) {
 		"ec2:RunInstances EC2:volume/*" + from, "ec2:RunInstances EC2:subnet/*" + from, "ec2:RunInstances EC2:security-group/*", "ec2:RunInstances EC2:key-pair/laptop" + from,
 		"ec2:RunInstances EC2:launch-template/" + templateID, "ssm:GetParameters arn:aws:ssm:" + region + ":" + mine + ":parameter/my/image", "ec2:RunInstances EC2:subnet/" + subnetID,
 	})
+	anyType := &types.MixedInstancesPolicy{LaunchTemplate: &types.LaunchTemplate{
+		LaunchTemplateSpecification: template, Overrides: []types.LaunchTemplateOverrides{{InstanceRequirements: &types.InstanceRequirements{}}},
+	}}
+	check(t, "instance requirements", run(alice, "UpdateAutoScalingGroup", &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: str("web"), MixedInstancesPolicy: anyType})[1:2],
+		one("ec2:RunInstances EC2:instance/* ec2:instancetype=*"))
 	check(t, "its size", run(alice, "UpdateAutoScalingGroup", &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: str("web"), MinSize: aws.Int32(1)}),
 		one("autoscaling:UpdateAutoScalingGroup"+of+"1:autoScalingGroupName/web autoscaling:minsize=1 autoscaling:resourcetag/env=prod"))
 	check(t, "an instance", run(alice, "SetInstanceHealth", &autoscaling.SetInstanceHealthInput{InstanceId: str(instanceID)}), one("autoscaling:SetInstanceHealth"+of+"1:autoScalingGroupName/web"))

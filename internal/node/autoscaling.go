@@ -21,7 +21,7 @@ import (
 
 func (n *Node) newScaling() *autoscaling.Service {
 	return autoscaling.New(autoscaling.Config{
-		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Compute: scalingCompute{n}, Metrics: scalingMetrics{n.watch}, Targets: n.balancing,
+		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Compute: scalingCompute{n}, Types: scalingCompute{n}, Metrics: scalingMetrics{n.watch}, Targets: n.balancing,
 		Roles: n.who.users, Clock: time.Now, Rand: rand.Reader, Log: n.log,
 	})
 }
@@ -43,7 +43,7 @@ func (x scalingMetrics) Put(ctx context.Context, account fsm.AccountID, group st
 	return err
 }
 
-// scalingCompute implements autoscaling.Compute.
+// scalingCompute implements autoscaling.Compute and autoscaling.InstanceTypes.
 type scalingCompute struct{ n *Node }
 
 // service returns the operations of EC2 and the root user of an account, who calls them.
@@ -71,6 +71,26 @@ func (x scalingCompute) Launch(ctx context.Context, account fsm.AccountID, in *a
 		ids = append(ids, fsm.InstanceID(*i.InstanceId))
 	}
 	return ids, nil
+}
+
+// DescribeInstanceTypes describes instance types.
+func (x scalingCompute) DescribeInstanceTypes(ctx context.Context, c *principal.Caller, in *awsec2.DescribeInstanceTypesInput) (*awsec2.DescribeInstanceTypesOutput, error) {
+	compute, _, err := x.service(fsm.AccountID(c.Account))
+	if err != nil {
+		return nil, err
+	}
+	return compute.DescribeInstanceTypes(ctx, c, in)
+}
+
+// GetInstanceTypesFromInstanceRequirements lists the types that meet requirements.
+func (x scalingCompute) GetInstanceTypesFromInstanceRequirements(
+	ctx context.Context, c *principal.Caller, in *awsec2.GetInstanceTypesFromInstanceRequirementsInput,
+) (*awsec2.GetInstanceTypesFromInstanceRequirementsOutput, error) {
+	compute, _, err := x.service(fsm.AccountID(c.Account))
+	if err != nil {
+		return nil, err
+	}
+	return compute.GetInstanceTypesFromInstanceRequirements(ctx, c, in)
 }
 
 // Terminate ends an instance. Protection from termination does not hold for its group.
