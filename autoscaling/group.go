@@ -126,6 +126,9 @@ func (s *Service) UpdateAutoScalingGroup(ctx context.Context, c *principal.Calle
 		if l.Ending {
 			return bad("ScalingActivityInProgress", "AutoScalingGroup by this name is pending delete - The group %s is being deleted", l.Name)
 		}
+		if err := l.checkUpdate(in); err != nil {
+			return err
+		}
 		if defines {
 			if l.Definition, err = s.define(d.View(), l.Account, l.Definition, in); err != nil {
 				return err

@@ -1,6 +1,7 @@
 package autoscaling
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -22,8 +23,9 @@ import (
 const (
 	refreshing   = types.InstanceRefreshStatusInProgress
 	rollingBack  = types.InstanceRefreshStatusRollbackInProgress
+	baking       = types.InstanceRefreshStatusBaking
 	maxRefreshes = 20 // that a group remembers
-	// refreshPatience is how long a refresh waits for instances that it may not replace.
+	// refreshPatience is how long a refresh waits for instances that it may not replace, and for new ones that fail.
 	refreshPatience = time.Hour
 )
 
@@ -36,8 +38,13 @@ type progress struct {
 	Moved  int64            // when the last instance was replaced
 	Total  int              // instances that were to be replaced
 	Old    []fsm.InstanceID // those that are left
-	Before json.RawMessage  `json:",omitempty"` // the group's definition, if the refresh has changed it
-	Rolled int64            `json:",omitempty"` // when the rollback began
+
+	Want     *types.DesiredConfiguration `json:",omitempty"` // with the ids and names of its launch templates
+	Passed   int                         `json:",omitempty"` // checkpoints that were reached
+	Until    int64                       `json:",omitempty"` // the end of the wait at a checkpoint, or of the bake time
+	Troubled int64                       `json:",omitempty"` // when a new instance first failed since Moved
+	Rolled   int64                       `json:",omitempty"` // when the rollback began
+	Undone   *types.RollbackDetails      `json:",omitempty"`
 }
 
 // refresh is an instance refresh.
@@ -47,7 +54,26 @@ type refresh struct {
 	asked sdk.StartInstanceRefreshInput
 }
 
-func (x *refresh) goesOn() bool { return x.Status == refreshing || x.Status == rollingBack }
+func (x *refresh) goesOn() bool {
+	return x.Status == refreshing || x.Status == baking || x.Status == rollingBack
+}
+
+func (x *refresh) preferences() *types.RefreshPreferences {
+	return cmp.Or(x.asked.Preferences, &types.RefreshPreferences{})
+}
+
+// alarms returns the names of the alarms that make the refresh fail.
+func (x *refresh) alarms() []string {
+	return cmp.Or(x.preferences().AlarmSpecification, &types.AlarmSpecification{}).Alarms
+}
+
+// percentage returns how many of the instances are replaced.
+func (x *refresh) percentage() int32 {
+	if x.Total == 0 {
+		return 100
+	}
+	return int32(100 * (x.Total - len(x.Old)) / x.Total)
+}
 
 // refreshesOf returns the refreshes of a group, the newest first.
 func refreshesOf(v *fsm.View, g *fsm.ScalingGroup) (out []refresh, err error) {
@@ -65,9 +91,11 @@ func refreshesOf(v *fsm.View, g *fsm.ScalingGroup) (out []refresh, err error) {
 	return out, nil
 }
 
-// record saves a refresh.
-func (l *look) record(x *refresh) (err error) {
-	if x.ScalingPart.Progress, err = json.Marshal(x.progress); err == nil {
+// record saves a refresh that has changed.
+func (l *look) record(x *refresh) error {
+	raw, err := json.Marshal(x.progress)
+	if err == nil && !bytes.Equal(raw, x.Progress) {
+		x.Progress = raw
 		fsm.ScalingParts.Save(l.d, x.Key(), x.ScalingPart)
 	}
 	return err
@@ -88,13 +116,8 @@ func noRefresh() error {
 
 // StartInstanceRefresh replaces the instances of a group, a few at a time.
 func (s *Service) StartInstanceRefresh(ctx context.Context, c *principal.Caller, in *sdk.StartInstanceRefreshInput) (*sdk.StartInstanceRefreshOutput, error) {
-	if in.Strategy != "" && in.Strategy != types.RefreshStrategyRolling {
-		return nil, invalid("The strategy %s is not supported: use %s.", in.Strategy, types.RefreshStrategyRolling)
-	}
-	if p := in.Preferences; p != nil {
-		if err := constants.Supports(&s.steps.Service.Parameters, p, "MinHealthyPercentage", "MaxHealthyPercentage", "InstanceWarmup", "SkipMatching", "ScaleInProtectedInstances", "StandbyInstances"); err != nil {
-			return nil, err
-		}
+	if err := checkPreferences(in); err != nil {
+		return nil, err
 	}
 	if want := in.DesiredConfiguration; want != nil {
 		var g fsm.ScalingGroup
@@ -130,7 +153,33 @@ func (s *Service) StartInstanceRefresh(ctx context.Context, c *principal.Caller,
 	})
 }
 
-// newRefresh begins a refresh. The group has the desired configuration from now on.
+// checkPreferences refuses what no refresh can be asked for.
+func checkPreferences(in *sdk.StartInstanceRefreshInput) error {
+	p := cmp.Or(in.Preferences, &types.RefreshPreferences{})
+	switch {
+	case in.Strategy != "" && in.Strategy != types.RefreshStrategyRolling:
+		return invalid("The strategy %s is not supported: use %s.", in.Strategy, types.RefreshStrategyRolling)
+	case in.DesiredConfiguration == nil && aws.ToBool(p.AutoRollback):
+		return invalid("The AutoRollback parameter cannot be set to true when the DesiredConfiguration parameter is empty.")
+	case p.CheckpointDelay != nil && len(p.CheckpointPercentages) == 0:
+		return invalid("The request must have CheckpointPercentages if it has a CheckpointDelay.")
+	case p.MaxHealthyPercentage != nil && p.MinHealthyPercentage == nil:
+		return invalid("Both MinHealthyPercentage and MaxHealthyPercentage must be specified.")
+	}
+	last := int32(0)
+	for _, n := range p.CheckpointPercentages {
+		if n <= last || n > 100 {
+			return invalid("The request must have CheckpointPercentages of 1 to 100, each once and in ascending order.")
+		}
+		last = n
+	}
+	if p.MaxHealthyPercentage != nil {
+		return checkPercentages(*p.MinHealthyPercentage, *p.MaxHealthyPercentage)
+	}
+	return nil
+}
+
+// newRefresh begins a refresh.
 func (l *look) newRefresh(in *sdk.StartInstanceRefreshInput) (*refresh, error) {
 	all, err := refreshesOf(l.d.View(), &l.ScalingGroup)
 	if err != nil {
@@ -143,110 +192,82 @@ func (l *look) newRefresh(in *sdk.StartInstanceRefreshInput) (*refresh, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &refresh{ScalingPart: fsm.ScalingPart{Kind: fsm.ScalingRefresh, Group: l.ScalingGroup.ID, Account: l.Account, GroupName: l.Name, Name: id, ID: id}}
-	x.Status, x.Began, x.Moved = refreshing, l.now.UnixMilli(), l.now.UnixMilli()
+	x := &refresh{ScalingPart: fsm.ScalingPart{Kind: fsm.ScalingRefresh, Group: l.ScalingGroup.ID, Account: l.Account, GroupName: l.Name, Name: id, ID: id}, asked: *in}
+	x.Status, x.Began = refreshing, l.now.UnixMilli()
 	if x.Definition, err = encode(in); err != nil {
 		return nil, err
 	}
-	if in.DesiredConfiguration != nil {
-		x.Before = l.Definition
-		if err := l.redefine(func() ([]byte, error) {
-			return l.define(l.d.View(), l.Account, l.Definition, in.DesiredConfiguration)
-		}); err != nil {
-			return nil, err
+	p := x.preferences()
+	if aws.ToBool(p.AutoRollback) && !l.pinned() {
+		return nil, invalid("The parameter AutoRollback is not supported: leave it out, or give the group a numbered version of a launch template that names its image by id.")
+	}
+	for _, name := range x.alarms() {
+		if a, _ := fsm.Alarms.Get(l.d.View(), fsm.AlarmKey(l.Account, name)); a.State != "OK" {
+			return nil, invalid("The alarm %s must exist and be in the state OK when an instance refresh starts.", name)
 		}
 	}
-	skips := aws.ToBool(cmp.Or(in.Preferences, &types.RefreshPreferences{}).SkipMatching)
+	if in.DesiredConfiguration != nil {
+		g := l.ScalingGroup
+		if g.Definition, err = l.define(l.d.View(), l.Account, l.Definition, in.DesiredConfiguration); err != nil {
+			return nil, err
+		}
+		d, err := decode(&g)
+		if err != nil {
+			return nil, err
+		}
+		x.Want = &types.DesiredConfiguration{LaunchTemplate: d.LaunchTemplate, MixedInstancesPolicy: d.MixedInstancesPolicy}
+		l.launchAs(x)
+	}
+	skips := aws.ToBool(p.SkipMatching)
 	if skips && byAttributes(&l.def) {
 		return nil, invalid("The parameter SkipMatching is not supported: leave it out, or name instance types in place of InstanceRequirements.")
 	}
-	x.choose(l, skips)
+	l.choose(x, func(m *fsm.ScalingMember) bool { return !skips || !l.matches(m) })
 	return x, nil
 }
 
-// redefine gives the group another definition.
-func (l *look) redefine(make func() ([]byte, error)) (err error) {
-	if l.Definition, err = make(); err == nil {
-		l.edited = true
-		l.def, err = decode(&l.ScalingGroup)
+// pinned tells whether the group's configuration always launches the same, so that a rollback can restore what there was.
+func (l *look) pinned() bool {
+	return !slices.ContainsFunc(recipesOf(&l.def), func(r recipe) bool {
+		version := aws.ToString(r.template.Version)
+		full, err := launchtemplate.Join(l.d.View(), l.Account, r.launch())
+		return err != nil || full.Parameter != "" || version == "" || version == launchtemplate.Default || version == launchtemplate.Latest
+	})
+}
+
+// checkUpdate refuses to change what the desired configuration of a running refresh is about to replace, or depends on.
+func (l *look) checkUpdate(in *sdk.UpdateAutoScalingGroupInput) error {
+	if in.LaunchTemplate == nil && in.MixedInstancesPolicy == nil && in.DesiredCapacityType == nil {
+		return nil
+	}
+	x, err := l.running()
+	if x != nil && x.Want != nil {
+		return invalid("An active instance refresh with a desired configuration exists. Wait for it or cancel it before you change what the group launches.")
 	}
 	return err
 }
 
-// choose sets the instances that are to be replaced: all, or those that were launched otherwise than the group says now.
-func (x *refresh) choose(l *look, others bool) {
-	x.Old = nil
-	for _, m := range l.members {
-		if !m.Ends() && !(others && l.matches(&m)) {
-			x.Old = append(x.Old, m.Instance)
-		}
-	}
-	x.Total = len(x.Old)
-}
-
 // matches tells whether an instance was launched as the group launches instances now.
 func (l *look) matches(m *fsm.ScalingMember) bool {
+	i, _ := fsm.Instances.Get(l.d.View(), m.Instance)
 	return slices.ContainsFunc(recipesOf(&l.def), func(r recipe) bool {
 		x, err := launchtemplate.Find(l.d.View(), l.Account, r.template.LaunchTemplateId, nil)
 		if err != nil {
 			return false
 		}
 		version, err := launchtemplate.Version(l.d.View(), x, aws.ToString(r.template.Version))
-		return err == nil && m.Template == version.Template && m.Version == version.Number && (r.typ == "" || r.typ == m.Type)
+		return err == nil && m.Template == version.Template && m.Version == version.Number && (r.typ == "" || r.typ == m.Type) &&
+			(r.image == nil || *r.image == string(i.Image))
 	})
 }
 
-// refresh goes on with an instance refresh: it sets the pace, and marks the instances that are due.
-func (l *look) refresh() error {
-	x, err := l.running()
-	if err != nil || x == nil || l.suspended("InstanceRefresh") {
-		return err
-	}
-	p := cmp.Or(x.asked.Preferences, &types.RefreshPreferences{})
-	l.pace = l.paceOf(p)
-	l.pace.began = max(x.Began, x.Rolled)
-	var left []fsm.InstanceID
-	blocked := false
-	for _, m := range l.members {
-		if !slices.Contains(x.Old, m.Instance) {
-			continue
-		}
-		left = append(left, m.Instance)
-		switch {
-		case m.Ends():
-		case m.State == standby && p.StandbyInstances != types.StandbyInstancesTerminate, m.Protected && p.ScaleInProtectedInstances != types.ScaleInProtectedInstancesRefresh:
-			blocked = blocked || m.State == standby && p.StandbyInstances != types.StandbyInstancesIgnore || m.Protected && p.ScaleInProtectedInstances != types.ScaleInProtectedInstancesIgnore
-		default:
-			l.due[m.Instance] = refreshed
-		}
-	}
-	if len(left) != len(x.Old) {
-		x.Old, x.Moved = left, l.now.UnixMilli()
-		if err := l.record(x); err != nil {
-			return err
-		}
-	}
-	switch {
-	case len(l.due) > 0 || !l.settled():
-	case !blocked:
-		return l.finishRefresh(x, map[types.InstanceRefreshStatus]types.InstanceRefreshStatus{refreshing: types.InstanceRefreshStatusSuccessful, rollingBack: types.InstanceRefreshStatusRollbackSuccessful}[x.Status], "")
-	case l.now.Sub(time.UnixMilli(x.Moved)) > refreshPatience:
-		return l.finishRefresh(x, types.InstanceRefreshStatusFailed, "Some instances are in Standby or protected from scale-in.")
-	}
-	return nil
-}
-
-func (l *look) finishRefresh(x *refresh, status types.InstanceRefreshStatus, reason string) error {
-	x.Status, x.Reason, x.Ended = status, reason, l.now.UnixMilli()
-	return l.record(x)
-}
-
-// CancelInstanceRefresh ends a refresh. Instances that were replaced stay, and the group gets the configuration back that it had before.
+// CancelInstanceRefresh ends a refresh. Instances that were replaced stay, and the group keeps its configuration.
 func (s *Service) CancelInstanceRefresh(ctx context.Context, c *principal.Caller, in *sdk.CancelInstanceRefreshInput) (*sdk.CancelInstanceRefreshOutput, error) {
 	out := &sdk.CancelInstanceRefreshOutput{}
 	return out, s.stopRefresh(ctx, c, *in.AutoScalingGroupName, func(l *look, x *refresh) error {
 		out.InstanceRefreshId = &x.ID
-		return l.finishRefresh(x, types.InstanceRefreshStatusCancelled, "Cancelled due to user request.")
+		l.finishRefresh(x, types.InstanceRefreshStatusCancelled, "Cancelled due to user request.")
+		return nil
 	})
 }
 
@@ -254,17 +275,16 @@ func (s *Service) CancelInstanceRefresh(ctx context.Context, c *principal.Caller
 func (s *Service) RollbackInstanceRefresh(ctx context.Context, c *principal.Caller, in *sdk.RollbackInstanceRefreshInput) (*sdk.RollbackInstanceRefreshOutput, error) {
 	out := &sdk.RollbackInstanceRefreshOutput{}
 	return out, s.stopRefresh(ctx, c, *in.AutoScalingGroupName, func(l *look, x *refresh) error {
-		if x.Before == nil || x.Status == rollingBack {
-			return bad("IrreversibleInstanceRefresh", "The instance refresh cannot be rolled back.")
+		if x.Want == nil || x.Status == rollingBack || !l.pinned() {
+			return bad("IrreversibleInstanceRefresh", "The instance refresh cannot be rolled back. It must have a desired configuration, and the group a numbered version of a launch template that names its image by id.")
 		}
 		out.InstanceRefreshId = &x.ID
-		x.Status, x.Reason, x.Rolled, x.Moved = rollingBack, "Rolled back due to user request.", l.now.UnixMilli(), l.now.UnixMilli()
-		x.choose(l, true)
-		return l.record(x)
+		l.rollBack(x, "Rolled back due to user request.")
+		return nil
 	})
 }
 
-// stopRefresh gives a group the configuration back that it had before the refresh that goes on, and has then decide about that.
+// stopRefresh has then decide about the refresh that goes on.
 func (s *Service) stopRefresh(ctx context.Context, c *principal.Caller, group string, then func(*look, *refresh) error) error {
 	return s.change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), group)
@@ -275,16 +295,11 @@ func (s *Service) stopRefresh(ctx context.Context, c *principal.Caller, group st
 		if err != nil || x == nil {
 			return cmp.Or(err, noRefresh())
 		}
-		if x.Before != nil {
-			if err := l.redefine(func() ([]byte, error) { return x.Before, nil }); err != nil {
-				return err
-			}
-		}
 		if err := then(l, x); err != nil {
 			return err
 		}
 		l.save()
-		return nil
+		return l.record(x)
 	})
 }
 
@@ -305,16 +320,9 @@ func (s *Service) DescribeInstanceRefreshes(ctx context.Context, c *principal.Ca
 }
 
 func refreshOut(x refresh) types.InstanceRefresh {
-	done := int32(100)
-	if x.Total > 0 {
-		done = int32(100 * (x.Total - len(x.Old)) / x.Total)
-	}
-	out := types.InstanceRefresh{
+	return types.InstanceRefresh{
 		InstanceRefreshId: &x.ID, AutoScalingGroupName: &x.GroupName, Status: x.Status, StatusReason: given(x.Reason), StartTime: moment(x.Began), EndTime: moment(x.Ended),
-		PercentageComplete: &done, InstancesToUpdate: aws.Int32(int32(len(x.Old))), Preferences: x.asked.Preferences, DesiredConfiguration: x.asked.DesiredConfiguration, Strategy: types.RefreshStrategyRolling,
+		PercentageComplete: aws.Int32(x.percentage()), InstancesToUpdate: aws.Int32(int32(len(x.Old))), Preferences: x.asked.Preferences, DesiredConfiguration: x.asked.DesiredConfiguration,
+		Strategy: types.RefreshStrategyRolling, RollbackDetails: x.Undone,
 	}
-	if x.Rolled != 0 {
-		out.RollbackDetails = &types.RollbackDetails{RollbackStartTime: moment(x.Rolled), RollbackReason: &x.Reason}
-	}
-	return out
 }

@@ -87,7 +87,7 @@ func TestARefreshReplacesAllInstances(t *testing.T) {
 func TestARefreshIsRolledBackOrCancelled(t *testing.T) {
 	r := newRig(t)
 	ctx, web := t.Context(), aws.String("web")
-	r.create("web", 0, 4, 2, func(in *sdk.CreateAutoScalingGroupInput) { in.HealthCheckGracePeriod = aws.Int32(300) }) // which is the default warm-up
+	r.create("web", 0, 4, 2, firstVersion)
 	r.settle()
 	_, err := r.client.CancelInstanceRefresh(ctx, &sdk.CancelInstanceRefreshInput{AutoScalingGroupName: web})
 	ec2test.WantCode(t, err, "ActiveInstanceRefreshNotFound")

@@ -127,6 +127,11 @@ func (s *Service) converge(ctx context.Context, g *fsm.ScalingGroup, impaired ma
 
 // follow decides what follows from the state.
 func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
+	x, err := l.running()
+	if err != nil {
+		return err
+	}
+	l.launchAs(x)
 	if !l.reweigh() {
 		l.save()
 		return nil
@@ -148,7 +153,7 @@ func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
 		return nil
 	}
 	l.want, l.due, l.pace = l.Desired, map[fsm.InstanceID]string{}, l.paceOf(&types.RefreshPreferences{})
-	if err := l.refresh(); err != nil {
+	if err := l.rollOut(x); err != nil {
 		return err
 	}
 	l.maintain()
