@@ -27,6 +27,8 @@ type Compute interface {
 	Launch(ctx context.Context, account fsm.AccountID, in *ec2.RunInstancesInput, tags []fsm.Tag) ([]fsm.InstanceID, error)
 	// Terminate ends an instance, also one that is protected from termination.
 	Terminate(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
+	Start(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
+	Stop(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
 	// Impaired returns those of an account's instances whose status checks fail, with the time that each has until it may be replaced: that of a
 	// lost node is started on another one first.
 	Impaired(ctx context.Context, account fsm.AccountID) (map[fsm.InstanceID]time.Duration, error)

@@ -23,6 +23,8 @@ type row struct {
 	def     definition
 	members []fsm.ScalingMember
 	zones   []string
+	pool    *types.WarmPoolConfiguration
+	pooled  int32 // instances in the warm pool
 }
 
 func plainTags(g *fsm.ScalingGroup) []fsm.Tag {
@@ -51,8 +53,13 @@ func (s *Service) DescribeAutoScalingGroups(ctx context.Context, c *principal.Ca
 				if sites, err := sitesOf(v, g.Account, &r.def); err == nil { // a subnet may be gone
 					r.zones = zonesOf(sites)
 				}
-				if in.IncludeInstances == nil || *in.IncludeInstances {
-					for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
+				if r.pool, err = poolOf(fsm.ScalingParts.Get(v, poolKey(&g))); err != nil {
+					return nil, err
+				}
+				for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
+					if m.Warmed() {
+						r.pooled++
+					} else if in.IncludeInstances == nil || *in.IncludeInstances {
 						r.members = append(r.members, m)
 					}
 				}
@@ -90,6 +97,9 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 	}
 	for _, p := range g.Suspended {
 		out.SuspendedProcesses = append(out.SuspendedProcesses, types.SuspendedProcess{ProcessName: &p.Name, SuspensionReason: &p.Reason})
+	}
+	if r.pool != nil {
+		out.WarmPoolConfiguration, out.WarmPoolSize = r.pool, &r.pooled
 	}
 	if g.Ending {
 		out.Status = aws.String("Delete in progress")

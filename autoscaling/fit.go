@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+
 	"hive/fsm"
 )
 
@@ -13,6 +15,8 @@ import (
 func (l *look) fit(launches int32) error {
 	have := l.size() + launches
 	switch {
+	case have < l.want && !l.Ending && !l.suspended(launching) && l.drawable() != nil:
+		return l.draw(have)
 	case have < l.want && !l.Ending && !l.suspended(launching) && l.now.UnixMilli() >= l.Retry:
 		return l.grow(have, launches)
 	case (have-launches > l.want || l.Ending) && l.victim() != nil: // launches beyond the size are cancelled
@@ -36,8 +40,7 @@ func (l *look) grow(have, launches int32) error {
 	}
 	for n := have; n < have+count; n++ {
 		_, err := l.begin(fsm.ScalingActivity{
-			Status: fsm.ActivityWaits, Description: "Launching a new EC2 instance",
-			Cause: fmt.Sprintf("%s%san instance was started in response to a difference between desired and actual capacity, increasing the capacity from %d to %d.", l.reason(), l.stamp(), n, n+step),
+			Status: fsm.ActivityWaits, Description: "Launching a new EC2 instance", Cause: l.grown(n, n+step),
 		})
 		if err != nil {
 			return err
@@ -46,7 +49,12 @@ func (l *look) grow(have, launches int32) error {
 	return nil
 }
 
-// shrink terminates the instances that are too many.
+// grown returns the cause of a launch.
+func (l *look) grown(from, to int32) string {
+	return fmt.Sprintf("%s%san instance was started in response to a difference between desired and actual capacity, increasing the capacity from %d to %d.", l.reason(), l.stamp(), from, to)
+}
+
+// shrink terminates the instances that are too many, or returns them to the warm pool.
 func (l *look) shrink() error {
 	for range maxAtOnce {
 		size := l.size()
@@ -54,8 +62,14 @@ func (l *look) shrink() error {
 		if m == nil {
 			return nil
 		}
-		why := fmt.Sprintf("a difference between desired and actual capacity, shrinking the capacity from %d to %d.  %sinstance %s was selected for termination.", size, size-units(m), l.stamp(), m.Instance)
-		if _, err := l.end(m, l.reason()+l.out(why)); err != nil {
+		cause := l.reason() + l.out(fmt.Sprintf("a difference between desired and actual capacity, shrinking the capacity from %d to %d.", size, size-units(m)))
+		var err error
+		if l.reuses(m) {
+			err = l.putBack(m, cause)
+		} else {
+			_, err = l.end(m, fmt.Sprintf("%s  %sinstance %s was selected for termination.", cause, l.stamp(), m.Instance))
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -64,11 +78,12 @@ func (l *look) shrink() error {
 
 // renew replaces the oldest instance that has reached its age, one at a time, in a group without a maintenance policy.
 func (l *look) renew() error {
-	if l.def.InstanceMaintenancePolicy != nil || l.suspended(ending) || len(l.members) == 0 {
+	if l.def.InstanceMaintenancePolicy != nil || aws.ToInt32(l.def.MaxInstanceLifetime) == 0 || l.suspended(ending) || l.size() == 0 {
 		return nil
 	}
-	oldest := slices.MinFunc(l.members, func(a, b fsm.ScalingMember) int { return cmp.Compare(a.Launched, b.Launched) })
-	busy := slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool { return m.State != inService })
+	live := slices.DeleteFunc(slices.Clone(l.members), warmed)
+	oldest := slices.MinFunc(live, func(a, b fsm.ScalingMember) int { return cmp.Compare(a.Launched, b.Launched) })
+	busy := slices.ContainsFunc(live, func(m fsm.ScalingMember) bool { return m.State != inService })
 	if busy || !l.aged(&oldest) {
 		return nil
 	}

@@ -3,6 +3,7 @@ package autoscaling
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -126,11 +127,8 @@ func (s *Service) UpdateAutoScalingGroup(ctx context.Context, c *principal.Calle
 		if l.Ending {
 			return bad("ScalingActivityInProgress", "AutoScalingGroup by this name is pending delete - The group %s is being deleted", l.Name)
 		}
-		if err := l.checkUpdate(in); err != nil {
-			return err
-		}
 		if defines {
-			if l.Definition, err = s.define(d.View(), l.Account, l.Definition, in); err != nil {
+			if err := l.redefine(in); err != nil {
 				return err
 			}
 		}
@@ -155,6 +153,20 @@ func (s *Service) UpdateAutoScalingGroup(ctx context.Context, c *principal.Calle
 		l.save()
 		return nil
 	})
+}
+
+// redefine changes the group's definition.
+func (l *look) redefine(in *sdk.UpdateAutoScalingGroupInput) (err error) {
+	if err := l.checkUpdate(in); err != nil {
+		return err
+	}
+	if l.Definition, err = l.define(l.d.View(), l.Account, l.Definition, in); err != nil {
+		return err
+	}
+	if l.def, err = decode(&l.ScalingGroup); err != nil {
+		return err
+	}
+	return l.checkPool()
 }
 
 // groupOf returns an account's group.
@@ -187,7 +199,7 @@ func (s *Service) DeleteAutoScalingGroup(ctx context.Context, c *principal.Calle
 			l.edited = true
 			l.save()
 			return nil
-		case l.size() > 0:
+		case l.size() > 0 || slices.ContainsFunc(l.members, warmed):
 			return bad("ResourceInUse", "You cannot delete an AutoScalingGroup while there are instances or pending Spot instance request(s) still in the group.")
 		}
 		return bad("ScalingActivityInProgress", "You cannot delete an AutoScalingGroup while there are scaling activities in progress for that group.")

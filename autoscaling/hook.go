@@ -153,9 +153,11 @@ func (l *look) release(m *fsm.ScalingMember) error {
 	switch {
 	case len(m.Hooks) > 0:
 	case m.Ends():
-		l.enter(m, terminating)
+		l.enter(m, strings.TrimSuffix(m.State, ":Wait"))
+	case m.Warmed():
+		l.enter(m, warmedProceed)
 	default:
-		l.serve(m)
+		l.complete(m, inService)
 	}
 	return nil
 }

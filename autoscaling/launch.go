@@ -156,29 +156,44 @@ func codeOf(err error) string {
 
 // work is what is to be done for a group.
 type work struct {
-	group     fsm.ScalingGroup
-	def       definition
-	launch    []fsm.ScalingActivity
-	cancel    []fsm.ScalingActivity
-	terminate []fsm.InstanceID
+	group       fsm.ScalingGroup
+	def         definition
+	launch      []fsm.ScalingActivity
+	cancel      []fsm.ScalingActivity
+	terminate   []fsm.InstanceID
+	start, stop []fsm.ScalingMember // on their way out of the warm pool, and into it
 }
 
 // work returns what the records ask for and is not done.
 func (l *look) work() work {
 	w := work{group: l.ScalingGroup, def: l.def}
-	for i, a := range l.launches() {
+	for i, a := range l.launches(intoService) {
 		if l.Ending || l.size()+int32(i) >= l.want {
 			w.cancel = append(w.cancel, a)
 		} else {
 			w.launch = append(w.launch, a)
 		}
 	}
+	for i, a := range l.launches(intoPool) {
+		if int32(i) >= l.poolLacks() {
+			w.cancel = append(w.cancel, a)
+		} else {
+			w.launch = append(w.launch, a)
+		}
+	}
 	for _, m := range l.members {
-		if m.State != terminating {
+		if phase(&m) != terminating && m.State != warmedProceed && m.Origin != fsm.FromWarmPool {
 			continue
 		}
-		if i, ok := fsm.Instances.Get(l.d.View(), m.Instance); ok && i.State != fsm.InstanceShuttingDown && i.State != fsm.InstanceTerminated && !(i.State == fsm.InstanceRunning && l.drains(&m)) {
+		i, ok := fsm.Instances.Get(l.d.View(), m.Instance)
+		switch {
+		case !ok, i.State == fsm.InstanceShuttingDown, i.State == fsm.InstanceTerminated, i.State == fsm.InstanceRunning && l.drains(&m):
+		case phase(&m) == terminating:
 			w.terminate = append(w.terminate, m.Instance)
+		case m.State == warmedProceed && i.State == fsm.InstanceRunning && l.poolStops():
+			w.stop = append(w.stop, m)
+		case l.starts(&m, &i):
+			w.start = append(w.start, m)
 		}
 	}
 	return w
@@ -188,6 +203,12 @@ func (l *look) work() work {
 func (s *Service) do(ctx context.Context, w work) (err error) {
 	for _, id := range w.terminate {
 		err = errors.Join(err, s.cfg.Compute.Terminate(ctx, w.group.Account, id))
+	}
+	for _, m := range w.stop {
+		err = errors.Join(err, s.turn(ctx, m, s.cfg.Compute.Stop))
+	}
+	for _, m := range w.start {
+		err = errors.Join(err, s.turn(ctx, m, s.cfg.Compute.Start))
 	}
 	for _, a := range w.cancel {
 		err = errors.Join(err, s.giveUp(ctx, a, fsm.ActivityCancelled, "The instance is no longer needed."))
@@ -267,7 +288,7 @@ func (s *Service) tries(ctx context.Context, w *work) (out []*ec2.RunInstancesIn
 		}
 		zones := map[string]int32{}
 		for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(w.group.ID)) {
-			if counts(&m) {
+			if counts(&m) || pooled(&m) {
 				zones[m.Zone] += units(&m)
 			}
 		}
@@ -305,11 +326,15 @@ func (s *Service) arrived(ctx context.Context, a fsm.ScalingActivity, id fsm.Ins
 		}
 		setTemplate(d.View(), &m)
 		m.Weight = l.weigh(&m)
-		now.Instance, now.Status, now.Description = id, fsm.ActivityPreService, "Launching a new EC2 instance: "+string(id)
+		now.Instance, now.Status, now.Description = id, fsm.ActivityPreService, a.Description+": "+string(id)
 		now.Details = fmt.Sprintf(`{"Subnet ID":%q,"Availability Zone":%q}`, i.Subnet, i.Zone)
 		fsm.ScalingActivities.Save(d, now.Key(), now)
 		l.members = append(l.members, m)
-		l.enter(&l.members[len(l.members)-1], pending)
+		state := pending
+		if a.Warmed {
+			state = warmedPending
+		}
+		l.enter(&l.members[len(l.members)-1], state)
 		l.save()
 		return nil
 	})

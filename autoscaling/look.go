@@ -25,15 +25,17 @@ type look struct {
 	d       *fsm.Draft
 	now     time.Time
 	def     definition
+	pool    *types.WarmPoolConfiguration // nil without a warm pool
 	members []fsm.ScalingMember
 	changed map[fsm.InstanceID]bool
 	serves  map[fsm.InstanceID]bool // instances that come into service or leave it
 	edited  bool                    // the group's record
 
 	// Only the controller sets the following.
-	want int32                     // capacity that the group is to have now: more than Desired while it launches before it terminates
-	due  map[fsm.InstanceID]string // instances that are to be replaced, with the cause
-	pace pace
+	want     int32                     // capacity that the group is to have now: more than Desired while it launches before it terminates
+	due      map[fsm.InstanceID]string // instances that are to be replaced, with the cause
+	outdated []fsm.InstanceID          // instances that a refresh replaces, now or later
+	pace     pace
 }
 
 // see reads a group. The decision is refused if the group or one of its instances changes meanwhile.
@@ -47,6 +49,9 @@ func (s *Service) see(d *fsm.Draft, owner fsm.AccountID, name string) (*look, er
 		l.members = append(l.members, m)
 	}
 	var err error
+	if l.pool, err = poolOf(fsm.ScalingParts.Read(d, poolKey(&g))); err != nil {
+		return nil, err
+	}
 	l.def, err = decode(&g)
 	return l, err
 }
@@ -132,11 +137,11 @@ func (l *look) out(why string) string {
 
 // end has an instance terminated.
 func (l *look) end(m *fsm.ScalingMember, cause string) (fsm.ScalingActivity, error) {
-	if counts(m) && m.State != inService {
+	if strings.HasPrefix(phase(m), pending) {
 		l.finish(m, fsm.ActivityCancelled, "The instance was taken out of service before it was in service.")
 	}
 	state, status := terminating, fsm.ActivityInProgress
-	m.Hooks = nil
+	m.Hooks, m.Origin = nil, ""
 	if i, ok := fsm.Instances.Get(l.d.View(), m.Instance); ok && i.State != fsm.InstanceTerminated && i.State != fsm.InstanceShuttingDown && !l.Ending {
 		waits, err := l.hold(m, onTerminate)
 		if err != nil {
@@ -149,6 +154,9 @@ func (l *look) end(m *fsm.ScalingMember, cause string) (fsm.ScalingActivity, err
 	a, err := l.begin(fsm.ScalingActivity{Status: status, Instance: m.Instance, Description: "Terminating EC2 instance: " + string(m.Instance), Cause: cause, Details: details(m)})
 	if err != nil {
 		return a, err
+	}
+	if m.Warmed() {
+		state = warmedPrefix + state
 	}
 	m.Activity = a.Number
 	l.enter(m, state)

@@ -222,6 +222,9 @@ func (s *Service) DetachInstances(ctx context.Context, c *principal.Caller, in *
 		if m.Ends() {
 			return invalid("The instance %s is not in correct state for detaching: it is being terminated.", m.Instance)
 		}
+		if m.Warmed() {
+			return invalid("The instance %s is not in correct state for detaching: it is in the warm pool.", m.Instance)
+		}
 		cause := l.stamp() + "instance " + string(m.Instance) + " was detached in response to a user request."
 		if *in.ShouldDecrementDesiredCapacity && counts(m) {
 			if l.Desired <= l.Min {

@@ -13,7 +13,7 @@ import (
 )
 
 // limits are how many parts of a kind a group can have. Source: "Quotas for Auto Scaling resources and groups".
-var limits = map[string]int{fsm.ScalingHook: 50, fsm.ScalingPolicy: 50, fsm.ScalingSchedule: 125, fsm.ScalingNotice: 10}
+var limits = map[string]int{fsm.ScalingHook: 50, fsm.ScalingPolicy: 50, fsm.ScalingSchedule: 125, fsm.ScalingNotice: 10, fsm.ScalingWarmPool: 1}
 
 // encode returns what a part was asked for as its record has it.
 func encode(in any) ([]byte, error) {

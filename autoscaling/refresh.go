@@ -38,6 +38,7 @@ type progress struct {
 	Moved  int64            // when the last instance was replaced
 	Total  int              // instances that were to be replaced
 	Old    []fsm.InstanceID // those that are left
+	Pool   []fsm.InstanceID `json:",omitempty"` // instances of the warm pool that are left
 
 	Want     *types.DesiredConfiguration `json:",omitempty"` // with the ids and names of its launch templates
 	Passed   int                         `json:",omitempty"` // checkpoints that were reached
@@ -217,6 +218,9 @@ func (l *look) newRefresh(in *sdk.StartInstanceRefreshInput) (*refresh, error) {
 		}
 		x.Want = &types.DesiredConfiguration{LaunchTemplate: d.LaunchTemplate, MixedInstancesPolicy: d.MixedInstancesPolicy}
 		l.launchAs(x)
+		if err := l.checkPool(); err != nil {
+			return nil, err
+		}
 	}
 	skips := aws.ToBool(p.SkipMatching)
 	if skips && byAttributes(&l.def) {

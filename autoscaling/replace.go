@@ -72,7 +72,7 @@ func (l *look) ready(m *fsm.ScalingMember) bool {
 
 // settled tells whether the group has its capacity, and no instance is on its way in or out.
 func (l *look) settled() bool {
-	return l.size() >= l.Desired && !slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool { return m.State != standby && !l.ready(&m) })
+	return l.size() >= l.Desired && !slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool { return m.State != standby && !m.Warmed() && !l.ready(&m) })
 }
 
 // spares tells whether enough capacity stays ready without an instance.

@@ -43,6 +43,7 @@ type rig struct {
 	bob      *sdk.Client
 	seen     checks
 	template string
+	noStart  error // what starts of instances fail with
 
 	mu       sync.Mutex // guards the following
 	impaired map[fsm.InstanceID]time.Duration
@@ -135,6 +136,21 @@ func (r *rig) Launch(ctx context.Context, account fsm.AccountID, in *awsec2.RunI
 // Terminate implements Compute.
 func (r *rig) Terminate(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
 	_, err := r.ec2.TerminateInstances(ctx, root(account), &awsec2.TerminateInstancesInput{InstanceIds: []string{string(id)}})
+	return err
+}
+
+// Start implements Compute.
+func (r *rig) Start(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
+	if r.noStart != nil {
+		return r.noStart
+	}
+	_, err := r.ec2.StartInstances(ctx, root(account), &awsec2.StartInstancesInput{InstanceIds: []string{string(id)}})
+	return err
+}
+
+// Stop implements Compute.
+func (r *rig) Stop(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
+	_, err := r.ec2.StopInstances(ctx, root(account), &awsec2.StopInstancesInput{InstanceIds: []string{string(id)}})
 	return err
 }
 

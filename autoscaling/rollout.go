@@ -25,19 +25,31 @@ func (l *look) launchAs(x *refresh) {
 
 // choose sets the instances that a refresh or its rollback is to replace. Launches that have failed so far may work now.
 func (l *look) choose(x *refresh, replaces func(*fsm.ScalingMember) bool) {
-	var old []fsm.InstanceID
+	var old, pool []fsm.InstanceID
 	for _, m := range l.members {
-		if !m.Ends() && replaces(&m) {
+		switch {
+		case m.Ends() || !replaces(&m):
+		case m.Warmed():
+			pool = append(pool, m.Instance)
+		default:
 			old = append(old, m.Instance)
 		}
 	}
-	x.Old, x.Total, x.Moved, x.Until, x.Troubled = old, len(old), l.now.UnixMilli(), 0, 0
+	x.Old, x.Pool, x.Total, x.Moved, x.Until, x.Troubled = old, pool, len(old), l.now.UnixMilli(), 0, 0
 	l.Failed, l.Retry, l.edited = 0, 0, true
 }
 
 // rollOut takes the next step of a refresh: it sets the pace, marks the instances that are due, and notices the end.
 func (l *look) rollOut(x *refresh) error {
-	if x == nil || l.suspended("InstanceRefresh") {
+	if x == nil {
+		return nil
+	}
+	defer func() { // also for a rollback that begins in this look
+		if x.goesOn() {
+			l.outdated = slices.Concat(x.Old, x.Pool)
+		}
+	}()
+	if l.suspended("InstanceRefresh") {
 		return nil
 	}
 	l.pace = l.paceOf(x.preferences())
@@ -45,7 +57,7 @@ func (l *look) rollOut(x *refresh) error {
 	l.observe(x)
 	next, blocked := l.candidates(x)
 	quota := l.quota(x)
-	done := (len(next) == 0 || quota <= 0) && l.settled() // with all that it may do before the next checkpoint
+	done := (len(next) == 0 || quota <= 0) && len(x.Pool) == 0 && l.settled() // with all that it may do before the next checkpoint
 	stuck := done && blocked && quota > 0
 	now := l.now.UnixMilli()
 	var err error
@@ -77,15 +89,18 @@ func (l *look) rollOut(x *refresh) error {
 
 // observe notes which old instances are gone, and whether new ones fail.
 func (l *look) observe(x *refresh) {
-	var left []fsm.InstanceID
+	var left, pool []fsm.InstanceID
 	troubled := l.Failed > 0
 	for _, m := range l.members {
 		if slices.Contains(x.Old, m.Instance) {
 			left = append(left, m.Instance)
+		} else if slices.Contains(x.Pool, m.Instance) {
+			pool = append(pool, m.Instance)
 		} else if m.Unhealthy != "" {
 			troubled = true
 		}
 	}
+	x.Pool = pool
 	switch now := l.now.UnixMilli(); {
 	case len(left) != len(x.Old):
 		x.Old, x.Moved, x.Troubled = left, now, 0

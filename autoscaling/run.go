@@ -147,8 +147,8 @@ func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
 	if err := l.schedule(); err != nil {
 		return err
 	}
-	launches := l.launches()
-	if l.Ending && len(l.members)+len(launches) == 0 {
+	launches := l.launches(intoService)
+	if l.Ending && len(l.members)+len(launches)+len(l.launches(intoPool)) == 0 {
 		fsm.ScalingGroups.Remove(l.d, l.ScalingGroup.Key())
 		return nil
 	}
@@ -161,6 +161,9 @@ func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
 		return err
 	}
 	if err := l.fit(int32(len(launches))); err != nil {
+		return err
+	}
+	if err := l.fitPool(); err != nil {
 		return err
 	}
 	l.forget()
@@ -182,11 +185,13 @@ func (l *look) followOne(id fsm.InstanceID, impaired map[fsm.InstanceID]time.Dur
 		l.drop(id)
 	case m.State == standby && gone:
 		l.drop(id)
-	case m.State == terminatingWait && l.Ending:
-		l.enter(m, terminating)
-	case m.State == terminatingWait, m.State == pendingWait && i.State == fsm.InstanceRunning:
+	case phase(m) == terminatingWait && l.Ending:
+		l.enter(m, strings.TrimSuffix(m.State, ":Wait"))
+	case phase(m) == terminatingWait, m.State == pendingWait && i.State == fsm.InstanceRunning:
 		return l.release(m)
-	case m.Ends():
+	case m.Ends(), l.starts(m, &i):
+	case m.Warmed():
+		return l.followWarmed(m, i, gone)
 	case strings.HasPrefix(m.State, pending) && gone:
 		l.finish(m, fsm.ActivityFailed, "Instance became unhealthy while waiting for instance to be in InService state. Termination Reason: "+i.Reason.Code+": "+i.Reason.Message)
 		l.failed()
@@ -197,7 +202,7 @@ func (l *look) followOne(id fsm.InstanceID, impaired map[fsm.InstanceID]time.Dur
 			return err
 		}
 		if !waits {
-			l.serve(m)
+			l.complete(m, inService)
 			return nil
 		}
 		l.progress(m, midway)
@@ -208,10 +213,11 @@ func (l *look) followOne(id fsm.InstanceID, impaired map[fsm.InstanceID]time.Dur
 	return nil
 }
 
-// serve puts an instance into service.
-func (l *look) serve(m *fsm.ScalingMember) {
+// complete ends an instance's way into service or into the warm pool.
+func (l *look) complete(m *fsm.ScalingMember, state string) {
 	l.finish(m, fsm.ActivitySuccessful, "")
-	l.enter(m, inService)
+	m.Origin = ""
+	l.enter(m, state)
 	if l.Failed > 0 || l.Retry > 0 {
 		l.Failed, l.Retry, l.edited = 0, 0, true
 	}
@@ -245,10 +251,10 @@ func (l *look) check(m *fsm.ScalingMember, i fsm.Instance, all map[fsm.InstanceI
 	return err
 }
 
-// launches returns the launches that have no instance yet, the oldest first.
-func (l *look) launches() (out []fsm.ScalingActivity) {
+// launches returns the launches into the warm pool, or into service, that have no instance yet, the oldest first.
+func (l *look) launches(warmed bool) (out []fsm.ScalingActivity) {
 	for _, a := range fsm.ScalingActivities.ReadBy(l.d, fsm.ByUnfinished, string(l.ScalingGroup.ID)) {
-		if a.Status == fsm.ActivityWaits {
+		if a.Status == fsm.ActivityWaits && a.Warmed == warmed {
 			out = append(out, a)
 		}
 	}

@@ -251,6 +251,9 @@ func (s *Service) measure(ctx context.Context, g *fsm.ScalingGroup) error {
 	}
 	err := s.cfg.Control.View(func(v *fsm.View) error {
 		for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
+			if m.Warmed() {
+				continue
+			}
 			state, _, _ := strings.Cut(m.State, ":") // without Wait
 			for _, name := range []string{"Group" + state, "GroupTotal"} {
 				all[name+"Instances"]++

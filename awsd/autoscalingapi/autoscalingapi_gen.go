@@ -44,7 +44,7 @@ var answered = [...]protocol.Types{
 	{In: (*autoscaling.DeletePolicyInput)(nil), Out: (*autoscaling.DeletePolicyOutput)(nil)},
 	{In: (*autoscaling.DeleteScheduledActionInput)(nil), Out: (*autoscaling.DeleteScheduledActionOutput)(nil)},
 	{In: (*autoscaling.DeleteTagsInput)(nil), Out: (*autoscaling.DeleteTagsOutput)(nil)},
-	{},
+	{In: (*autoscaling.DeleteWarmPoolInput)(nil), Out: (*autoscaling.DeleteWarmPoolOutput)(nil)},
 	{In: (*autoscaling.DescribeAccountLimitsInput)(nil), Out: (*autoscaling.DescribeAccountLimitsOutput)(nil)},
 	{},
 	{In: (*autoscaling.DescribeAdjustmentTypesInput)(nil), Out: (*autoscaling.DescribeAdjustmentTypesOutput)(nil)},
@@ -66,7 +66,7 @@ var answered = [...]protocol.Types{
 	{In: (*autoscaling.DescribeTagsInput)(nil), Out: (*autoscaling.DescribeTagsOutput)(nil)},
 	{In: (*autoscaling.DescribeTerminationPolicyTypesInput)(nil), Out: (*autoscaling.DescribeTerminationPolicyTypesOutput)(nil)},
 	{In: (*autoscaling.DescribeTrafficSourcesInput)(nil), Out: (*autoscaling.DescribeTrafficSourcesOutput)(nil)},
-	{},
+	{In: (*autoscaling.DescribeWarmPoolInput)(nil), Out: (*autoscaling.DescribeWarmPoolOutput)(nil)},
 	{In: (*autoscaling.DetachInstancesInput)(nil), Out: (*autoscaling.DetachInstancesOutput)(nil)},
 	{In: (*autoscaling.DetachLoadBalancerTargetGroupsInput)(nil), Out: (*autoscaling.DetachLoadBalancerTargetGroupsOutput)(nil)},
 	{},
@@ -83,7 +83,7 @@ var answered = [...]protocol.Types{
 	{In: (*autoscaling.PutNotificationConfigurationInput)(nil), Out: (*autoscaling.PutNotificationConfigurationOutput)(nil)},
 	{In: (*autoscaling.PutScalingPolicyInput)(nil), Out: (*autoscaling.PutScalingPolicyOutput)(nil)},
 	{In: (*autoscaling.PutScheduledUpdateGroupActionInput)(nil), Out: (*autoscaling.PutScheduledUpdateGroupActionOutput)(nil)},
-	{},
+	{In: (*autoscaling.PutWarmPoolInput)(nil), Out: (*autoscaling.PutWarmPoolOutput)(nil)},
 	{In: (*autoscaling.RecordLifecycleActionHeartbeatInput)(nil), Out: (*autoscaling.RecordLifecycleActionHeartbeatOutput)(nil)},
 	{In: (*autoscaling.ResumeProcessesInput)(nil), Out: (*autoscaling.ResumeProcessesOutput)(nil)},
 	{In: (*autoscaling.RollbackInstanceRefreshInput)(nil), Out: (*autoscaling.RollbackInstanceRefreshOutput)(nil)},
@@ -249,6 +249,11 @@ func Bind(svc any) protocol.Handlers {
 		protocol.Bind(h, "DeleteTags", s.DeleteTags)
 	}
 	if s, ok := svc.(interface {
+		DeleteWarmPool(context.Context, *principal.Caller, *autoscaling.DeleteWarmPoolInput) (*autoscaling.DeleteWarmPoolOutput, error)
+	}); ok {
+		protocol.Bind(h, "DeleteWarmPool", s.DeleteWarmPool)
+	}
+	if s, ok := svc.(interface {
 		DescribeAccountLimits(context.Context, *principal.Caller, *autoscaling.DescribeAccountLimitsInput) (*autoscaling.DescribeAccountLimitsOutput, error)
 	}); ok {
 		protocol.Bind(h, "DescribeAccountLimits", s.DescribeAccountLimits)
@@ -339,6 +344,11 @@ func Bind(svc any) protocol.Handlers {
 		protocol.Bind(h, "DescribeTrafficSources", s.DescribeTrafficSources)
 	}
 	if s, ok := svc.(interface {
+		DescribeWarmPool(context.Context, *principal.Caller, *autoscaling.DescribeWarmPoolInput) (*autoscaling.DescribeWarmPoolOutput, error)
+	}); ok {
+		protocol.Bind(h, "DescribeWarmPool", s.DescribeWarmPool)
+	}
+	if s, ok := svc.(interface {
 		DetachInstances(context.Context, *principal.Caller, *autoscaling.DetachInstancesInput) (*autoscaling.DetachInstancesOutput, error)
 	}); ok {
 		protocol.Bind(h, "DetachInstances", s.DetachInstances)
@@ -397,6 +407,11 @@ func Bind(svc any) protocol.Handlers {
 		PutScheduledUpdateGroupAction(context.Context, *principal.Caller, *autoscaling.PutScheduledUpdateGroupActionInput) (*autoscaling.PutScheduledUpdateGroupActionOutput, error)
 	}); ok {
 		protocol.Bind(h, "PutScheduledUpdateGroupAction", s.PutScheduledUpdateGroupAction)
+	}
+	if s, ok := svc.(interface {
+		PutWarmPool(context.Context, *principal.Caller, *autoscaling.PutWarmPoolInput) (*autoscaling.PutWarmPoolOutput, error)
+	}); ok {
+		protocol.Bind(h, "PutWarmPool", s.PutWarmPool)
 	}
 	if s, ok := svc.(interface {
 		RecordLifecycleActionHeartbeat(context.Context, *principal.Caller, *autoscaling.RecordLifecycleActionHeartbeatInput) (*autoscaling.RecordLifecycleActionHeartbeatOutput, error)

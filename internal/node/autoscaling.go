@@ -93,6 +93,24 @@ func (x scalingCompute) GetInstanceTypesFromInstanceRequirements(
 	return compute.GetInstanceTypesFromInstanceRequirements(ctx, c, in)
 }
 
+// Start starts a stopped instance.
+func (x scalingCompute) Start(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
+	compute, root, err := x.service(account)
+	if err == nil {
+		_, err = compute.StartInstances(ctx, root, &awsec2.StartInstancesInput{InstanceIds: []string{string(id)}})
+	}
+	return err
+}
+
+// Stop stops an instance.
+func (x scalingCompute) Stop(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
+	compute, root, err := x.service(account)
+	if err == nil {
+		_, err = compute.StopInstances(ctx, root, &awsec2.StopInstancesInput{InstanceIds: []string{string(id)}})
+	}
+	return err
+}
+
 // Terminate ends an instance. Protection from termination does not hold for its group.
 func (x scalingCompute) Terminate(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
 	compute, root, err := x.service(account)
