@@ -35,6 +35,7 @@ type look struct {
 	want     int32                     // capacity that the group is to have now: more than Desired while it launches before it terminates
 	due      map[fsm.InstanceID]string // instances that are to be replaced, with the cause
 	outdated []fsm.InstanceID          // instances that a refresh replaces, now or later
+	failing  map[fsm.InstanceID]bool   // see unhealthyTarget
 	pace     pace
 }
 

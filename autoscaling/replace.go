@@ -65,9 +65,17 @@ func (l *look) paceOf(p *types.RefreshPreferences) pace {
 	return out
 }
 
-// ready tells whether an instance counts for the capacity that replacements must keep.
+// ready tells whether an instance counts for the capacity that replacements must keep. A new one that fails as a target does not, even in its grace period.
 func (l *look) ready(m *fsm.ScalingMember) bool {
-	return m.State == inService && (m.Since < l.pace.began || l.due[m.Instance] == refreshed || l.now.Sub(time.UnixMilli(m.Since)) >= l.pace.warmup)
+	switch {
+	case m.State != inService:
+		return false
+	case m.Since < l.pace.began || l.due[m.Instance] == refreshed:
+		return true
+	case l.now.Sub(time.UnixMilli(m.Since)) < l.pace.warmup:
+		return false
+	}
+	return !l.grace(m) || !l.unhealthyTarget(m) // afterwards, health checks deal with it
 }
 
 // settled tells whether the group has its capacity, and no instance is on its way in or out.

@@ -94,3 +94,29 @@ func TestAnUnhealthyInstanceStaysUntilItsSuccessorIsReady(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestASuccessorThatFailsAsATargetIsNotReady(t *testing.T) {
+	r := newRig(t)
+	r.create("warm", 0, 1, 1) // its launch makes the default VPC
+	r.settle()
+	targets := r.balance("web")
+	r.create("web", 0, 1, 1, maintained(100, 200), func(in *sdk.CreateAutoScalingGroupInput) {
+		in.TargetGroupARNs, in.HealthCheckType, in.HealthCheckGracePeriod = []string{targets}, aws.String("ELB"), aws.Int32(600)
+	})
+	r.settle()
+	old := ids(r.group("web"))
+	r.Pass(24 * time.Hour)
+	r.settle()
+	successor := without(ids(r.group("web")), old)[0]
+	r.examine("web", successor, false)
+	r.Pass(time.Minute)
+	r.settle()
+	if got := states(r.group("web")); got != "map[InService:2]" {
+		t.Errorf("after the warm-up: %s", got)
+	}
+	r.examine("web", successor, true)
+	r.settle()
+	if got := states(r.group("web")); got != "map[InService:1 Terminating:1]" {
+		t.Errorf("once it is healthy: %s", got)
+	}
+}

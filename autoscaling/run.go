@@ -132,6 +132,7 @@ func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
 		return err
 	}
 	l.launchAs(x)
+	l.failing = map[fsm.InstanceID]bool{}
 	if !l.reweigh() {
 		l.save()
 		return nil

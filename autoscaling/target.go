@@ -51,8 +51,20 @@ func (l *look) register() {
 }
 
 // failsAsTarget tells whether the group replaces an instance because load balancers find it unhealthy.
-func (l *look) failsAsTarget(m *fsm.ScalingMember) bool {
-	return strings.Contains(aws.ToString(l.def.HealthCheckType), "ELB") && !l.grace(m) && l.isTarget(m, "unhealthy")
+func (l *look) failsAsTarget(m *fsm.ScalingMember) bool { return !l.grace(m) && l.unhealthyTarget(m) }
+
+// unhealthyTarget tells whether the group heeds load balancers, and they find an instance unhealthy. Replacements ask for each pair of instances, so the
+// look keeps the answer.
+func (l *look) unhealthyTarget(m *fsm.ScalingMember) bool {
+	if !strings.Contains(aws.ToString(l.def.HealthCheckType), "ELB") {
+		return false
+	}
+	is, known := l.failing[m.Instance]
+	if !known {
+		is = l.isTarget(m, "unhealthy")
+		l.failing[m.Instance] = is
+	}
+	return is
 }
 
 // drains tells whether an instance that is to end still has connections by load balancers. A group that is being deleted does not wait for them.
