@@ -27,6 +27,8 @@ type Compute interface {
 	Launch(ctx context.Context, account fsm.AccountID, in *ec2.RunInstancesInput, tags []fsm.Tag) ([]fsm.InstanceID, error)
 	// Terminate ends an instance, also one that is protected from termination.
 	Terminate(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
+	Start(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
+	Stop(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
 	// Impaired returns those of an account's instances whose status checks fail, with the time that each has until it may be replaced: that of a
 	// lost node is started on another one first.
 	Impaired(ctx context.Context, account fsm.AccountID) (map[fsm.InstanceID]time.Duration, error)
@@ -39,8 +41,10 @@ type Config struct {
 	Leads   func() bool     // whether this node leads it, and so keeps the groups at their sizes
 	Changed func(...fsm.AnyTable) <-chan struct{}
 	Compute Compute
+	Types   InstanceTypes
 	Metrics Metrics
 	Targets Targets
+	Roles   Roles
 	Clock   func() time.Time
 	Rand    io.Reader // safe for concurrent use
 	Log     *slog.Logger
@@ -82,6 +86,11 @@ func invalid(format string, args ...any) *protocol.Error {
 }
 
 func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
+
+// root returns the root user of an account, as whom its groups call other services.
+func (s *Service) root(owner fsm.AccountID) *principal.Caller {
+	return &principal.Caller{Account: string(owner), ARN: principal.RootARN(string(owner)), UserID: string(owner), Root: true, Region: s.cfg.Region}
+}
 
 func moment(ms int64) *time.Time {
 	if ms == 0 {

@@ -31,10 +31,7 @@ const (
 var constants = operation.Constants{
 	"AvailabilityZoneDistribution.CapacityDistributionStrategy":      string(types.CapacityDistributionStrategyBalancedBestEffort),
 	"CapacityReservationSpecification.CapacityReservationPreference": string(types.CapacityReservationPreferenceDefault),
-	"CreateAutoScalingGroupInput.DesiredCapacityType":                "units",
 	"CreateAutoScalingGroupInput.DeletionProtection":                 string(types.DeletionProtectionNone),
-	"InstancesDistribution.OnDemandAllocationStrategy":               "prioritized",
-	"LaunchTemplateOverrides.WeightedCapacity":                       "1",
 }
 
 // decode reads a group's definition.
@@ -107,6 +104,9 @@ func (s *Service) define(v *fsm.View, owner fsm.AccountID, old []byte, in any) (
 	if raw, err = json.Marshal(members); err == nil && len(raw) > maxDefinition {
 		err = invalid("The definition of the group is longer than %d bytes.", maxDefinition)
 	}
+	if err == nil && more["ServiceLinkedRoleARN"] != nil {
+		err = checkRole(v, owner, d.ServiceLinkedRoleARN)
+	}
 	if err == nil && more["TargetGroupARNs"] != nil {
 		err = s.checkTargets(v, owner, d.TargetGroupARNs)
 	}
@@ -119,7 +119,7 @@ func (s *Service) checkDefinition(v *fsm.View, owner fsm.AccountID, d *definitio
 	if d.LaunchConfigurationName != nil || d.InstanceId != nil {
 		return invalid("Launch configurations are not supported: use a launch template.")
 	}
-	err := constants.Supports(codes, d, "AvailabilityZones", "CapacityRebalance", "Context", "DefaultCooldown", "DefaultInstanceWarmup", "HealthCheckGracePeriod", "HealthCheckType",
+	err := constants.Supports(codes, d, "AvailabilityZones", "CapacityRebalance", "Context", "DefaultCooldown", "DefaultInstanceWarmup", "DesiredCapacityType", "HealthCheckGracePeriod", "HealthCheckType", "InstanceMaintenancePolicy",
 		"LaunchTemplate", "MaxInstanceLifetime", "MixedInstancesPolicy", "NewInstancesProtectedFromScaleIn", "PlacementGroup", "ServiceLinkedRoleARN", "TargetGroupARNs", "TerminationPolicies", "VPCZoneIdentifier")
 	if err != nil {
 		return err
@@ -142,13 +142,16 @@ func (s *Service) checkDefinition(v *fsm.View, owner fsm.AccountID, d *definitio
 			return invalid("Valid termination policies are: %s. %s is not one of them.", strings.Join(terminationPolicies, ", "), p)
 		}
 	}
-	if role := d.ServiceLinkedRoleARN; role != nil && !strings.HasPrefix(*role, "arn:aws:iam::"+string(owner)+":role/aws-service-role/autoscaling.amazonaws.com/") {
-		return invalid("The service-linked role ARN %s is not valid.", *role)
+	if err := checkMaintenance(d); err != nil {
+		return err
 	}
 	if _, err := sitesOf(v, owner, d); err != nil {
 		return err
 	}
-	return s.checkTemplates(v, owner, d)
+	if err := s.checkTemplates(v, owner, d); err != nil {
+		return err
+	}
+	return checkRequirements(d)
 }
 
 // checkTemplates looks up the launch templates of a definition.
@@ -170,16 +173,19 @@ func (s *Service) checkTemplates(v *fsm.View, owner fsm.AccountID, d *definition
 		if n := x.OnDemandPercentageAboveBaseCapacity; n != nil && *n != onDemand {
 			return invalid("There are no Spot Instances here: OnDemandPercentageAboveBaseCapacity must be %d.", onDemand)
 		}
-		if err := constants.Supports(codes, x, "OnDemandBaseCapacity", "OnDemandPercentageAboveBaseCapacity", "SpotAllocationStrategy", "SpotInstancePools", "SpotMaxPrice"); err != nil {
+		if err := constants.Supports(codes, x, "OnDemandAllocationStrategy", "OnDemandBaseCapacity", "OnDemandPercentageAboveBaseCapacity", "SpotAllocationStrategy", "SpotInstancePools", "SpotMaxPrice"); err != nil {
 			return err
 		}
 	}
 	if len(p.LaunchTemplate.Overrides) > maxOverrides {
 		return invalid("A MixedInstancesPolicy can have at most %d overrides.", maxOverrides)
 	}
+	if err := checkWeights(p.LaunchTemplate.Overrides); err != nil {
+		return err
+	}
 	for i := range p.LaunchTemplate.Overrides {
 		o := &p.LaunchTemplate.Overrides[i]
-		if err := constants.Supports(codes, o, "ImageId", "InstanceType", "LaunchTemplateSpecification"); err != nil {
+		if err := constants.Supports(codes, o, "ImageId", "InstanceRequirements", "InstanceType", "LaunchTemplateSpecification", "WeightedCapacity"); err != nil {
 			return err
 		}
 		if o.LaunchTemplateSpecification != nil {

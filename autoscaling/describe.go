@@ -23,6 +23,8 @@ type row struct {
 	def     definition
 	members []fsm.ScalingMember
 	zones   []string
+	pool    *types.WarmPoolConfiguration
+	pooled  int32 // instances in the warm pool
 }
 
 func plainTags(g *fsm.ScalingGroup) []fsm.Tag {
@@ -51,8 +53,13 @@ func (s *Service) DescribeAutoScalingGroups(ctx context.Context, c *principal.Ca
 				if sites, err := sitesOf(v, g.Account, &r.def); err == nil { // a subnet may be gone
 					r.zones = zonesOf(sites)
 				}
-				if in.IncludeInstances == nil || *in.IncludeInstances {
-					for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
+				if r.pool, err = poolOf(fsm.ScalingParts.Get(v, poolKey(&g))); err != nil {
+					return nil, err
+				}
+				for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
+					if m.Warmed() {
+						r.pooled++
+					} else if in.IncludeInstances == nil || *in.IncludeInstances {
 						r.members = append(r.members, m)
 					}
 				}
@@ -69,11 +76,11 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 	out := types.AutoScalingGroup{
 		AutoScalingGroupName: &g.Name, AutoScalingGroupARN: aws.String(g.ARN(s.cfg.Region)), CreatedTime: moment(g.Created), MinSize: &g.Min, MaxSize: &g.Max, DesiredCapacity: &g.Desired,
 		AvailabilityZones: append([]string{}, r.zones...), VPCZoneIdentifier: aws.String(aws.ToString(d.VPCZoneIdentifier)),
-		DefaultCooldown: aws.Int32(cooldown(&d)), DefaultInstanceWarmup: d.DefaultInstanceWarmup,
+		DefaultCooldown: aws.Int32(cooldown(&d)), DefaultInstanceWarmup: d.DefaultInstanceWarmup, InstanceMaintenancePolicy: d.InstanceMaintenancePolicy, DesiredCapacityType: d.DesiredCapacityType,
 		HealthCheckType: cmp.Or(d.HealthCheckType, aws.String("EC2")), HealthCheckGracePeriod: cmp.Or(d.HealthCheckGracePeriod, new(int32)),
 		LaunchTemplate: d.LaunchTemplate, MixedInstancesPolicy: d.MixedInstancesPolicy, MaxInstanceLifetime: d.MaxInstanceLifetime, CapacityRebalance: d.CapacityRebalance, Context: d.Context, PlacementGroup: d.PlacementGroup,
 		NewInstancesProtectedFromScaleIn: cmp.Or(d.NewInstancesProtectedFromScaleIn, new(bool)), TerminationPolicies: d.TerminationPolicies,
-		ServiceLinkedRoleARN:         cmp.Or(d.ServiceLinkedRoleARN, aws.String("arn:aws:iam::"+string(g.Account)+":role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling")),
+		ServiceLinkedRoleARN:         cmp.Or(d.ServiceLinkedRoleARN, aws.String(defaultRoleARN(g.Account))),
 		AvailabilityZoneDistribution: &types.AvailabilityZoneDistribution{CapacityDistributionStrategy: types.CapacityDistributionStrategyBalancedBestEffort},
 		TargetGroupARNs:              append([]string{}, d.TargetGroupARNs...), LoadBalancerNames: []string{}, TrafficSources: []types.TrafficSourceIdentifier{},
 		Instances: operation.Each(r.members, instanceOut), EnabledMetrics: metricsOut(&g), SuspendedProcesses: []types.SuspendedProcess{},
@@ -91,6 +98,9 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 	for _, p := range g.Suspended {
 		out.SuspendedProcesses = append(out.SuspendedProcesses, types.SuspendedProcess{ProcessName: &p.Name, SuspensionReason: &p.Reason})
 	}
+	if r.pool != nil {
+		out.WarmPoolConfiguration, out.WarmPoolSize = r.pool, &r.pooled
+	}
 	if g.Ending {
 		out.Status = aws.String("Delete in progress")
 	}
@@ -100,7 +110,7 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 func instanceOut(m fsm.ScalingMember) types.Instance {
 	return types.Instance{
 		InstanceId: aws.String(string(m.Instance)), AvailabilityZone: &m.Zone, InstanceType: &m.Type, LifecycleState: types.LifecycleState(m.State), HealthStatus: aws.String(healthOf(&m)),
-		ProtectedFromScaleIn: &m.Protected, LaunchTemplate: templateOut(&m),
+		ProtectedFromScaleIn: &m.Protected, LaunchTemplate: templateOut(&m), WeightedCapacity: weightOut(&m),
 	}
 }
 
@@ -135,6 +145,7 @@ func (s *Service) DescribeAutoScalingInstances(ctx context.Context, c *principal
 		return types.AutoScalingInstanceDetails{
 			InstanceId: aws.String(string(m.Instance)), AutoScalingGroupName: &m.GroupName, AvailabilityZone: &m.Zone, InstanceType: &m.Type, LifecycleState: &m.State,
 			HealthStatus: aws.String(map[string]string{healthy: "HEALTHY", unhealthy: "UNHEALTHY"}[healthOf(&m)]), ProtectedFromScaleIn: &m.Protected, LaunchTemplate: templateOut(&m),
+			WeightedCapacity: weightOut(&m),
 		}
 	})}, err
 }

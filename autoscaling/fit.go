@@ -15,13 +15,15 @@ import (
 func (l *look) fit(launches int32) error {
 	have := l.size() + launches
 	switch {
+	case have < l.want && !l.Ending && !l.suspended(launching) && l.drawable() != nil:
+		return l.draw(have)
 	case have < l.want && !l.Ending && !l.suspended(launching) && l.now.UnixMilli() >= l.Retry:
-		return l.grow(have)
-	case have-launches > l.want || l.Ending: // launches beyond the size are cancelled
+		return l.grow(have, launches)
+	case (have-launches > l.want || l.Ending) && l.victim() != nil: // launches beyond the size are cancelled
 		if !l.suspended(ending) || l.Ending {
 			return l.shrink()
 		}
-	case have == l.want && launches == 0:
+	case have >= l.want && launches == 0 && !l.Ending:
 		if l.Why != "" && !slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool { return counts(&m) && m.State != inService }) {
 			l.Why, l.edited = "", true
 		}
@@ -30,12 +32,15 @@ func (l *look) fit(launches int32) error {
 	return nil
 }
 
-// grow begins the launches that are missing.
-func (l *look) grow(have int32) error {
-	for n := have; n < min(l.want, have+maxAtOnce); n++ {
+// grow begins the launches that are missing. With weights it begins one at a time, because only a launch shows which type has room.
+func (l *look) grow(have, launches int32) error {
+	count, step := min(l.want-have, maxAtOnce), int32(1)
+	if weighted(&l.def) {
+		count, step = 1-launches, l.want-have
+	}
+	for n := have; n < have+count; n++ {
 		_, err := l.begin(fsm.ScalingActivity{
-			Status: fsm.ActivityWaits, Description: "Launching a new EC2 instance",
-			Cause: fmt.Sprintf("%s%san instance was started in response to a difference between desired and actual capacity, increasing the capacity from %d to %d.", l.reason(), l.stamp(), n, n+1),
+			Status: fsm.ActivityWaits, Description: "Launching a new EC2 instance", Cause: l.grown(n, n+step),
 		})
 		if err != nil {
 			return err
@@ -44,45 +49,56 @@ func (l *look) grow(have int32) error {
 	return nil
 }
 
-// shrink terminates the instances that are too many.
+// grown returns the cause of a launch.
+func (l *look) grown(from, to int32) string {
+	return fmt.Sprintf("%s%san instance was started in response to a difference between desired and actual capacity, increasing the capacity from %d to %d.", l.reason(), l.stamp(), from, to)
+}
+
+// shrink terminates the instances that are too many, or returns them to the warm pool.
 func (l *look) shrink() error {
 	for range maxAtOnce {
 		size := l.size()
 		m := l.victim()
-		if m == nil || size <= l.want && !l.Ending {
+		if m == nil {
 			return nil
 		}
-		why := fmt.Sprintf("a difference between desired and actual capacity, shrinking the capacity from %d to %d.  %sinstance %s was selected for termination.", size, size-1, l.stamp(), m.Instance)
-		if _, err := l.end(m, l.reason()+l.out(why)); err != nil {
+		cause := l.reason() + l.out(fmt.Sprintf("a difference between desired and actual capacity, shrinking the capacity from %d to %d.", size, size-units(m)))
+		var err error
+		if l.reuses(m) {
+			err = l.putBack(m, cause)
+		} else {
+			_, err = l.end(m, fmt.Sprintf("%s  %sinstance %s was selected for termination.", cause, l.stamp(), m.Instance))
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// renew replaces the oldest instance that has reached its age, one at a time.
+// renew replaces the oldest instance that has reached its age, one at a time, in a group without a maintenance policy.
 func (l *look) renew() error {
-	age := time.Duration(aws.ToInt32(l.def.MaxInstanceLifetime)) * time.Second
-	if age == 0 || l.suspended(ending) || len(l.members) == 0 {
+	if l.def.InstanceMaintenancePolicy != nil || aws.ToInt32(l.def.MaxInstanceLifetime) == 0 || l.suspended(ending) || l.size() == 0 {
 		return nil
 	}
-	oldest := slices.MinFunc(l.members, func(a, b fsm.ScalingMember) int { return cmp.Compare(a.Launched, b.Launched) })
-	busy := slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool { return m.State != inService })
-	if busy || l.now.Sub(time.UnixMilli(oldest.Launched)) < age {
+	live := slices.DeleteFunc(slices.Clone(l.members), warmed)
+	oldest := slices.MinFunc(live, func(a, b fsm.ScalingMember) int { return cmp.Compare(a.Launched, b.Launched) })
+	busy := slices.ContainsFunc(live, func(m fsm.ScalingMember) bool { return m.State != inService })
+	if busy || !l.aged(&oldest) {
 		return nil
 	}
 	m, err := l.member(string(oldest.Instance))
 	if err == nil {
-		_, err = l.end(m, l.out("its age, which has reached the maximum instance lifetime."))
+		_, err = l.end(m, l.out(tooOld))
 	}
 	return err
 }
 
 // victim returns the instance that is terminated next. A group that is deleted terminates all, others only those that count for their size
-// and are not protected.
+// and are not protected, and without which it still has the capacity that it wants.
 func (l *look) victim() *fsm.ScalingMember {
 	var from []*fsm.ScalingMember
-	zones := map[string]int{}
+	zones, surplus := map[string]int32{}, l.size()-l.want
 	for i := range l.members {
 		m := &l.members[i]
 		if l.Ending && !m.Ends() {
@@ -91,14 +107,20 @@ func (l *look) victim() *fsm.ScalingMember {
 		if !counts(m) {
 			continue
 		}
-		zones[m.Zone]++
-		if !m.Protected {
+		zones[m.Zone] += units(m)
+		if !m.Protected && units(m) <= surplus && (len(l.due) == 0 || l.spares(m)) {
 			from = append(from, m)
 		}
 	}
 	if len(from) == 0 {
 		return nil
 	}
+	from = least(from, func(m *fsm.ScalingMember) int64 {
+		if l.due[m.Instance] != "" {
+			return 0 // it would be replaced anyway
+		}
+		return 1
+	})
 	from = least(from, func(m *fsm.ScalingMember) int64 { return -int64(zones[m.Zone]) })
 	policies := l.def.TerminationPolicies
 	if len(policies) == 0 {

@@ -3,6 +3,7 @@ package autoscaling
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -53,6 +54,14 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 		return nil, err
 	}
 	if err := s.tryLaunch(ctx, &g); err != nil {
+		return nil, err
+	}
+	for _, h := range in.LifecycleHookSpecificationList { // a request that is refused must not leave a role
+		if err := checkHook(&h); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.linkRole(ctx, g.Account); err != nil {
 		return nil, err
 	}
 	return &sdk.CreateAutoScalingGroupOutput{}, s.change(ctx, func(d *fsm.Draft) error {
@@ -119,7 +128,7 @@ func (s *Service) UpdateAutoScalingGroup(ctx context.Context, c *principal.Calle
 			return bad("ScalingActivityInProgress", "AutoScalingGroup by this name is pending delete - The group %s is being deleted", l.Name)
 		}
 		if defines {
-			if l.Definition, err = s.define(d.View(), l.Account, l.Definition, in); err != nil {
+			if err := l.redefine(in); err != nil {
 				return err
 			}
 		}
@@ -144,6 +153,20 @@ func (s *Service) UpdateAutoScalingGroup(ctx context.Context, c *principal.Calle
 		l.save()
 		return nil
 	})
+}
+
+// redefine changes the group's definition.
+func (l *look) redefine(in *sdk.UpdateAutoScalingGroupInput) (err error) {
+	if err := l.checkUpdate(in); err != nil {
+		return err
+	}
+	if l.Definition, err = l.define(l.d.View(), l.Account, l.Definition, in); err != nil {
+		return err
+	}
+	if l.def, err = decode(&l.ScalingGroup); err != nil {
+		return err
+	}
+	return l.checkPool()
 }
 
 // groupOf returns an account's group.
@@ -176,7 +199,7 @@ func (s *Service) DeleteAutoScalingGroup(ctx context.Context, c *principal.Calle
 			l.edited = true
 			l.save()
 			return nil
-		case l.size() > 0:
+		case l.size() > 0 || slices.ContainsFunc(l.members, warmed):
 			return bad("ResourceInUse", "You cannot delete an AutoScalingGroup while there are instances or pending Spot instance request(s) still in the group.")
 		}
 		return bad("ScalingActivityInProgress", "You cannot delete an AutoScalingGroup while there are scaling activities in progress for that group.")

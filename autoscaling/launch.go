@@ -35,7 +35,16 @@ type recipe struct {
 	template types.LaunchTemplateSpecification
 	typ      string // "": the template's
 	image    *string
-	group    *string // placement group
+	group    *string                     // placement group
+	needs    *types.InstanceRequirements // what the type must meet, if the group does not name it
+}
+
+// launch returns the launch of one instance, anywhere.
+func (r recipe) launch() *ec2.RunInstancesInput {
+	return &ec2.RunInstancesInput{
+		MinCount: aws.Int32(1), MaxCount: aws.Int32(1), ImageId: r.image, InstanceType: ec2types.InstanceType(r.typ),
+		LaunchTemplate: &ec2types.LaunchTemplateSpecification{LaunchTemplateId: r.template.LaunchTemplateId, Version: r.template.Version},
+	}
 }
 
 // recipesOf returns the recipes of a definition. The first has priority.
@@ -46,7 +55,7 @@ func recipesOf(d *definition) []recipe {
 	var out []recipe
 	p := d.MixedInstancesPolicy.LaunchTemplate
 	for _, o := range p.Overrides {
-		out = append(out, recipe{*cmp.Or(o.LaunchTemplateSpecification, p.LaunchTemplateSpecification), aws.ToString(o.InstanceType), o.ImageId, d.PlacementGroup})
+		out = append(out, recipe{*cmp.Or(o.LaunchTemplateSpecification, p.LaunchTemplateSpecification), aws.ToString(o.InstanceType), o.ImageId, d.PlacementGroup, o.InstanceRequirements})
 	}
 	if len(out) == 0 {
 		out = append(out, recipe{template: *p.LaunchTemplateSpecification, group: d.PlacementGroup})
@@ -56,10 +65,7 @@ func recipesOf(d *definition) []recipe {
 
 // request returns the launch of one instance.
 func request(v *fsm.View, g *fsm.ScalingGroup, r recipe, at site) (*ec2.RunInstancesInput, error) {
-	in := &ec2.RunInstancesInput{
-		MinCount: aws.Int32(1), MaxCount: aws.Int32(1), ImageId: r.image, InstanceType: ec2types.InstanceType(r.typ),
-		LaunchTemplate: &ec2types.LaunchTemplateSpecification{LaunchTemplateId: r.template.LaunchTemplateId, Version: r.template.Version},
-	}
+	in := r.launch()
 	full, err := launchtemplate.Join(v, g.Account, in)
 	if err != nil {
 		return nil, err
@@ -99,6 +105,18 @@ func (s *Service) tryLaunch(ctx context.Context, g *fsm.ScalingGroup) error {
 	if err != nil {
 		return err
 	}
+	recipes, err := s.recipes(ctx, g.Account, &d)
+	if err != nil {
+		return err
+	}
+	if byAttributes(&d) { // one type is enough to try an override
+		tried := map[*types.InstanceRequirements]bool{}
+		recipes = slices.DeleteFunc(recipes, func(r recipe) bool {
+			again := tried[r.needs]
+			tried[r.needs] = true
+			return again
+		})
+	}
 	var all []*ec2.RunInstancesInput
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		all = nil
@@ -106,7 +124,7 @@ func (s *Service) tryLaunch(ctx context.Context, g *fsm.ScalingGroup) error {
 		if err != nil {
 			return err
 		}
-		for _, r := range recipesOf(&d) {
+		for _, r := range recipes {
 			in, err := request(v, g, r, sites[0])
 			if err != nil {
 				return malformed(err)
@@ -138,29 +156,44 @@ func codeOf(err error) string {
 
 // work is what is to be done for a group.
 type work struct {
-	group     fsm.ScalingGroup
-	def       definition
-	launch    []fsm.ScalingActivity
-	cancel    []fsm.ScalingActivity
-	terminate []fsm.InstanceID
+	group       fsm.ScalingGroup
+	def         definition
+	launch      []fsm.ScalingActivity
+	cancel      []fsm.ScalingActivity
+	terminate   []fsm.InstanceID
+	start, stop []fsm.ScalingMember // on their way out of the warm pool, and into it
 }
 
 // work returns what the records ask for and is not done.
 func (l *look) work() work {
 	w := work{group: l.ScalingGroup, def: l.def}
-	for i, a := range l.launches() {
+	for i, a := range l.launches(intoService) {
 		if l.Ending || l.size()+int32(i) >= l.want {
 			w.cancel = append(w.cancel, a)
 		} else {
 			w.launch = append(w.launch, a)
 		}
 	}
+	for i, a := range l.launches(intoPool) {
+		if int32(i) >= l.poolLacks() {
+			w.cancel = append(w.cancel, a)
+		} else {
+			w.launch = append(w.launch, a)
+		}
+	}
 	for _, m := range l.members {
-		if m.State != terminating {
+		if phase(&m) != terminating && m.State != warmedProceed && m.Origin != fsm.FromWarmPool {
 			continue
 		}
-		if i, ok := fsm.Instances.Get(l.d.View(), m.Instance); ok && i.State != fsm.InstanceShuttingDown && i.State != fsm.InstanceTerminated && !(i.State == fsm.InstanceRunning && l.drains(&m)) {
+		i, ok := fsm.Instances.Get(l.d.View(), m.Instance)
+		switch {
+		case !ok, i.State == fsm.InstanceShuttingDown, i.State == fsm.InstanceTerminated, i.State == fsm.InstanceRunning && l.drains(&m):
+		case phase(&m) == terminating:
 			w.terminate = append(w.terminate, m.Instance)
+		case m.State == warmedProceed && i.State == fsm.InstanceRunning && l.poolStops():
+			w.stop = append(w.stop, m)
+		case l.starts(&m, &i):
+			w.start = append(w.start, m)
 		}
 	}
 	return w
@@ -170,6 +203,12 @@ func (l *look) work() work {
 func (s *Service) do(ctx context.Context, w work) (err error) {
 	for _, id := range w.terminate {
 		err = errors.Join(err, s.cfg.Compute.Terminate(ctx, w.group.Account, id))
+	}
+	for _, m := range w.stop {
+		err = errors.Join(err, s.turn(ctx, m, s.cfg.Compute.Stop))
+	}
+	for _, m := range w.start {
+		err = errors.Join(err, s.turn(ctx, m, s.cfg.Compute.Start))
 	}
 	for _, a := range w.cancel {
 		err = errors.Join(err, s.giveUp(ctx, a, fsm.ActivityCancelled, "The instance is no longer needed."))
@@ -191,7 +230,7 @@ func (s *Service) launch(ctx context.Context, w *work, a fsm.ScalingActivity) er
 	if id != "" {
 		return s.arrived(ctx, a, id)
 	}
-	tries, err := s.tries(w)
+	tries, err := s.tries(ctx, w)
 	var refused error
 	for _, in := range tries {
 		in.ClientToken = &a.ID
@@ -236,22 +275,26 @@ func (s *Service) launched(a fsm.ScalingActivity) (id fsm.InstanceID, err error)
 // launchOperation is the operation whose client tokens are those of launches.
 const launchOperation = "RunInstances"
 
-// tries returns the launches that can be tried for the next instance: in the zone with the fewest instances first, and there by priority.
-func (s *Service) tries(w *work) (out []*ec2.RunInstancesInput, err error) {
+// tries returns the launches that can be tried for the next instance: in the zone with the least capacity first, and there by priority.
+func (s *Service) tries(ctx context.Context, w *work) (out []*ec2.RunInstancesInput, err error) {
+	recipes, err := s.recipes(ctx, w.group.Account, &w.def)
+	if err != nil {
+		return nil, err
+	}
 	return out, s.cfg.Control.View(func(v *fsm.View) error {
 		sites, err := sitesOf(v, w.group.Account, &w.def)
 		if err != nil {
 			return err
 		}
-		zones := map[string]int{}
+		zones := map[string]int32{}
 		for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(w.group.ID)) {
-			if counts(&m) {
-				zones[m.Zone]++
+			if counts(&m) || pooled(&m) {
+				zones[m.Zone] += units(&m)
 			}
 		}
 		order.Stable(sites, func(a, b site) int { return cmp.Compare(zones[a.zone], zones[b.zone]) })
 		for _, at := range sites {
-			for _, r := range recipesOf(&w.def) {
+			for _, r := range recipes {
 				in, err := request(v, &w.group, r, at)
 				if err != nil {
 					return err
@@ -282,11 +325,16 @@ func (s *Service) arrived(ctx context.Context, a fsm.ScalingActivity, id fsm.Ins
 			m.Launched = l.now.UnixMilli()
 		}
 		setTemplate(d.View(), &m)
-		now.Instance, now.Status, now.Description = id, fsm.ActivityPreService, "Launching a new EC2 instance: "+string(id)
+		m.Weight = l.weigh(&m)
+		now.Instance, now.Status, now.Description = id, fsm.ActivityPreService, a.Description+": "+string(id)
 		now.Details = fmt.Sprintf(`{"Subnet ID":%q,"Availability Zone":%q}`, i.Subnet, i.Zone)
 		fsm.ScalingActivities.Save(d, now.Key(), now)
 		l.members = append(l.members, m)
-		l.enter(&l.members[len(l.members)-1], pending)
+		state := pending
+		if a.Warmed {
+			state = warmedPending
+		}
+		l.enter(&l.members[len(l.members)-1], state)
 		l.save()
 		return nil
 	})

@@ -25,11 +25,18 @@ type look struct {
 	d       *fsm.Draft
 	now     time.Time
 	def     definition
+	pool    *types.WarmPoolConfiguration // nil without a warm pool
 	members []fsm.ScalingMember
 	changed map[fsm.InstanceID]bool
 	serves  map[fsm.InstanceID]bool // instances that come into service or leave it
 	edited  bool                    // the group's record
-	want    int32                   // instances that the group is to have now: more than Desired while a refresh launches before it terminates
+
+	// Only the controller sets the following.
+	want     int32                     // capacity that the group is to have now: more than Desired while it launches before it terminates
+	due      map[fsm.InstanceID]string // instances that are to be replaced, with the cause
+	outdated []fsm.InstanceID          // instances that a refresh replaces, now or later
+	failing  map[fsm.InstanceID]bool   // see unhealthyTarget
+	pace     pace
 }
 
 // see reads a group. The decision is refused if the group or one of its instances changes meanwhile.
@@ -43,6 +50,9 @@ func (s *Service) see(d *fsm.Draft, owner fsm.AccountID, name string) (*look, er
 		l.members = append(l.members, m)
 	}
 	var err error
+	if l.pool, err = poolOf(fsm.ScalingParts.Read(d, poolKey(&g))); err != nil {
+		return nil, err
+	}
 	l.def, err = decode(&g)
 	return l, err
 }
@@ -107,11 +117,11 @@ func (l *look) drop(id fsm.InstanceID) {
 	fsm.ScalingMembers.Remove(l.d, id)
 }
 
-// size is the number of instances that count for the group's capacity.
+// size is the group's capacity: the units of the instances that count for it.
 func (l *look) size() (n int32) {
 	for _, m := range l.members {
 		if counts(&m) {
-			n++
+			n += units(&m)
 		}
 	}
 	return n
@@ -128,11 +138,11 @@ func (l *look) out(why string) string {
 
 // end has an instance terminated.
 func (l *look) end(m *fsm.ScalingMember, cause string) (fsm.ScalingActivity, error) {
-	if counts(m) && m.State != inService {
+	if strings.HasPrefix(phase(m), pending) {
 		l.finish(m, fsm.ActivityCancelled, "The instance was taken out of service before it was in service.")
 	}
 	state, status := terminating, fsm.ActivityInProgress
-	m.Hooks = nil
+	m.Hooks, m.Origin = nil, ""
 	if i, ok := fsm.Instances.Get(l.d.View(), m.Instance); ok && i.State != fsm.InstanceTerminated && i.State != fsm.InstanceShuttingDown && !l.Ending {
 		waits, err := l.hold(m, onTerminate)
 		if err != nil {
@@ -146,12 +156,15 @@ func (l *look) end(m *fsm.ScalingMember, cause string) (fsm.ScalingActivity, err
 	if err != nil {
 		return a, err
 	}
+	if m.Warmed() {
+		state = warmedPrefix + state
+	}
 	m.Activity = a.Number
 	l.enter(m, state)
 	return a, nil
 }
 
-// resize changes the wanted number of instances. why precedes "changing the desired capacity".
+// resize changes the desired capacity. why precedes "changing the desired capacity".
 func (l *look) resize(desired int32, why string) {
 	if desired == l.Desired {
 		return

@@ -27,6 +27,7 @@ import (
 	"hive/ec2/ec2test"
 	"hive/elb"
 	"hive/fsm"
+	"hive/iam"
 	"hive/iam/actions"
 	"hive/iam/principal"
 )
@@ -36,11 +37,13 @@ type rig struct {
 	*ec2test.Rig
 	ec2      *ec2.Service
 	elb      *elb.Service
+	iam      *iam.Service
 	scaling  *Service
 	client   *sdk.Client // alice's
 	bob      *sdk.Client
 	seen     checks
 	template string
+	noStart  error // what starts of instances fail with
 
 	mu       sync.Mutex // guards the following
 	impaired map[fsm.InstanceID]time.Duration
@@ -63,7 +66,8 @@ func newRig(t testing.TB) *rig {
 		Scratch: t.TempDir(),
 	})
 	r.elb = elb.New(elb.Config{Region: ec2test.Region, Control: r.Group, Network: r.ec2, Clock: r.Now, Rand: ec2test.Random(), Log: log})
-	r.scaling = New(Config{Region: ec2test.Region, Control: r.Group, Leads: func() bool { return true }, Changed: r.Group.Changed, Compute: r, Metrics: r, Targets: r.elb, Clock: r.Now, Rand: ec2test.Random(), Log: log})
+	r.iam = iam.New(iam.Config{Group: r.Group, Clock: r.Now, Rand: ec2test.Random(), Log: log})
+	r.scaling = New(Config{Region: ec2test.Region, Control: r.Group, Leads: func() bool { return true }, Changed: r.Group.Changed, Compute: r, Types: r.ec2, Metrics: r, Targets: r.elb, Roles: r.iam, Clock: r.Now, Rand: ec2test.Random(), Log: log})
 	r.Serve(r.ec2)
 	door := awsd.New(awsd.Config{Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{}, Services: []awsd.Service{
 		{API: autoscalingapi.API(), Handlers: autoscalingapi.Bind(r.scaling), Access: actions.New(ec2test.Region, r.Group.View).Access("autoscaling")},
@@ -132,6 +136,21 @@ func (r *rig) Launch(ctx context.Context, account fsm.AccountID, in *awsec2.RunI
 // Terminate implements Compute.
 func (r *rig) Terminate(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
 	_, err := r.ec2.TerminateInstances(ctx, root(account), &awsec2.TerminateInstancesInput{InstanceIds: []string{string(id)}})
+	return err
+}
+
+// Start implements Compute.
+func (r *rig) Start(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
+	if r.noStart != nil {
+		return r.noStart
+	}
+	_, err := r.ec2.StartInstances(ctx, root(account), &awsec2.StartInstancesInput{InstanceIds: []string{string(id)}})
+	return err
+}
+
+// Stop implements Compute.
+func (r *rig) Stop(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
+	_, err := r.ec2.StopInstances(ctx, root(account), &awsec2.StopInstancesInput{InstanceIds: []string{string(id)}})
 	return err
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+
 	"hive/fsm"
 	"hive/internal/tick"
 )
@@ -125,28 +127,44 @@ func (s *Service) converge(ctx context.Context, g *fsm.ScalingGroup, impaired ma
 
 // follow decides what follows from the state.
 func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
+	x, err := l.running()
+	if err != nil {
+		return err
+	}
+	l.launchAs(x)
+	l.failing = map[fsm.InstanceID]bool{}
+	if !l.reweigh() {
+		l.save()
+		return nil
+	}
 	for _, m := range append([]fsm.ScalingMember(nil), l.members...) {
 		if err := l.followOne(m.Instance, impaired); err != nil {
 			return err
 		}
-		if len(l.changed) == maxChanges {
+		if len(l.changed) >= maxChanges {
 			break
 		}
 	}
 	if err := l.schedule(); err != nil {
 		return err
 	}
-	launches := l.launches()
-	if l.Ending && len(l.members)+len(launches) == 0 {
+	launches := l.launches(intoService)
+	if l.Ending && len(l.members)+len(launches)+len(l.launches(intoPool)) == 0 {
 		fsm.ScalingGroups.Remove(l.d, l.ScalingGroup.Key())
 		return nil
 	}
-	more, err := l.refresh()
-	if err != nil {
+	l.want, l.due, l.pace = l.Desired, map[fsm.InstanceID]string{}, l.paceOf(&types.RefreshPreferences{})
+	if err := l.rollOut(x); err != nil {
 		return err
 	}
-	l.want = l.Desired + more
+	l.maintain()
+	if err := l.replace(); err != nil {
+		return err
+	}
 	if err := l.fit(int32(len(launches))); err != nil {
+		return err
+	}
+	if err := l.fitPool(); err != nil {
 		return err
 	}
 	l.forget()
@@ -168,11 +186,13 @@ func (l *look) followOne(id fsm.InstanceID, impaired map[fsm.InstanceID]time.Dur
 		l.drop(id)
 	case m.State == standby && gone:
 		l.drop(id)
-	case m.State == terminatingWait && l.Ending:
-		l.enter(m, terminating)
-	case m.State == terminatingWait, m.State == pendingWait && i.State == fsm.InstanceRunning:
+	case phase(m) == terminatingWait && l.Ending:
+		l.enter(m, strings.TrimSuffix(m.State, ":Wait"))
+	case phase(m) == terminatingWait, m.State == pendingWait && i.State == fsm.InstanceRunning:
 		return l.release(m)
-	case m.Ends():
+	case m.Ends(), l.starts(m, &i):
+	case m.Warmed():
+		return l.followWarmed(m, i, gone)
 	case strings.HasPrefix(m.State, pending) && gone:
 		l.finish(m, fsm.ActivityFailed, "Instance became unhealthy while waiting for instance to be in InService state. Termination Reason: "+i.Reason.Code+": "+i.Reason.Message)
 		l.failed()
@@ -183,7 +203,7 @@ func (l *look) followOne(id fsm.InstanceID, impaired map[fsm.InstanceID]time.Dur
 			return err
 		}
 		if !waits {
-			l.serve(m)
+			l.complete(m, inService)
 			return nil
 		}
 		l.progress(m, midway)
@@ -194,10 +214,11 @@ func (l *look) followOne(id fsm.InstanceID, impaired map[fsm.InstanceID]time.Dur
 	return nil
 }
 
-// serve puts an instance into service.
-func (l *look) serve(m *fsm.ScalingMember) {
+// complete ends an instance's way into service or into the warm pool.
+func (l *look) complete(m *fsm.ScalingMember, state string) {
 	l.finish(m, fsm.ActivitySuccessful, "")
-	l.enter(m, inService)
+	m.Origin = ""
+	l.enter(m, state)
 	if l.Failed > 0 || l.Retry > 0 {
 		l.Failed, l.Retry, l.edited = 0, 0, true
 	}
@@ -224,14 +245,17 @@ func (l *look) check(m *fsm.ScalingMember, i fsm.Instance, all map[fsm.InstanceI
 	if m.Unhealthy == "" || l.suspended(replacing) || l.suspended(ending) {
 		return nil
 	}
+	if l.def.InstanceMaintenancePolicy != nil && m.State == inService && i.State == fsm.InstanceRunning {
+		return nil // maintain replaces it at the policy's pace
+	}
 	_, err := l.end(m, l.out(m.Unhealthy))
 	return err
 }
 
-// launches returns the launches that have no instance yet, the oldest first.
-func (l *look) launches() (out []fsm.ScalingActivity) {
+// launches returns the launches into the warm pool, or into service, that have no instance yet, the oldest first.
+func (l *look) launches(warmed bool) (out []fsm.ScalingActivity) {
 	for _, a := range fsm.ScalingActivities.ReadBy(l.d, fsm.ByUnfinished, string(l.ScalingGroup.ID)) {
-		if a.Status == fsm.ActivityWaits {
+		if a.Status == fsm.ActivityWaits && a.Warmed == warmed {
 			out = append(out, a)
 		}
 	}

@@ -21,7 +21,8 @@ import (
 
 func (n *Node) newScaling() *autoscaling.Service {
 	return autoscaling.New(autoscaling.Config{
-		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Compute: scalingCompute{n}, Metrics: scalingMetrics{n.watch}, Targets: n.balancing, Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Compute: scalingCompute{n}, Types: scalingCompute{n}, Metrics: scalingMetrics{n.watch}, Targets: n.balancing,
+		Roles: n.who.users, Clock: time.Now, Rand: rand.Reader, Log: n.log,
 	})
 }
 
@@ -42,7 +43,7 @@ func (x scalingMetrics) Put(ctx context.Context, account fsm.AccountID, group st
 	return err
 }
 
-// scalingCompute implements autoscaling.Compute.
+// scalingCompute implements autoscaling.Compute and autoscaling.InstanceTypes.
 type scalingCompute struct{ n *Node }
 
 // service returns the operations of EC2 and the root user of an account, who calls them.
@@ -70,6 +71,44 @@ func (x scalingCompute) Launch(ctx context.Context, account fsm.AccountID, in *a
 		ids = append(ids, fsm.InstanceID(*i.InstanceId))
 	}
 	return ids, nil
+}
+
+// DescribeInstanceTypes describes instance types.
+func (x scalingCompute) DescribeInstanceTypes(ctx context.Context, c *principal.Caller, in *awsec2.DescribeInstanceTypesInput) (*awsec2.DescribeInstanceTypesOutput, error) {
+	compute, _, err := x.service(fsm.AccountID(c.Account))
+	if err != nil {
+		return nil, err
+	}
+	return compute.DescribeInstanceTypes(ctx, c, in)
+}
+
+// GetInstanceTypesFromInstanceRequirements lists the types that meet requirements.
+func (x scalingCompute) GetInstanceTypesFromInstanceRequirements(
+	ctx context.Context, c *principal.Caller, in *awsec2.GetInstanceTypesFromInstanceRequirementsInput,
+) (*awsec2.GetInstanceTypesFromInstanceRequirementsOutput, error) {
+	compute, _, err := x.service(fsm.AccountID(c.Account))
+	if err != nil {
+		return nil, err
+	}
+	return compute.GetInstanceTypesFromInstanceRequirements(ctx, c, in)
+}
+
+// Start starts a stopped instance.
+func (x scalingCompute) Start(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
+	compute, root, err := x.service(account)
+	if err == nil {
+		_, err = compute.StartInstances(ctx, root, &awsec2.StartInstancesInput{InstanceIds: []string{string(id)}})
+	}
+	return err
+}
+
+// Stop stops an instance.
+func (x scalingCompute) Stop(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
+	compute, root, err := x.service(account)
+	if err == nil {
+		_, err = compute.StopInstances(ctx, root, &awsec2.StopInstancesInput{InstanceIds: []string{string(id)}})
+	}
+	return err
 }
 
 // Terminate ends an instance. Protection from termination does not hold for its group.
