@@ -11,6 +11,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"hive/fsm"
+	"hive/iam/principal"
 )
 
 // findScalingGroup finds an Auto Scaling group, whose ARN has its id before its name.
@@ -88,7 +89,7 @@ func (r *request) needScaledLaunch(template *types.LaunchTemplateSpecification, 
 	var all []*ec2.RunInstancesInput
 	add := func(t *types.LaunchTemplateSpecification, o types.LaunchTemplateOverrides) {
 		if o.InstanceRequirements != nil {
-			o.InstanceType = aws.String("*") // the type is not known yet, so a policy that allows only some types must not allow this launch
+			o.InstanceType = aws.String(principal.Undecided)
 		}
 		if t != nil {
 			all = append(all, &ec2.RunInstancesInput{ImageId: o.ImageId, InstanceType: ec2types.InstanceType(aws.ToString(o.InstanceType)), LaunchTemplate: &ec2types.LaunchTemplateSpecification{

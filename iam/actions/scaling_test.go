@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/fsm"
+	"hive/iam/principal"
 )
 
 // TestAScalingGroupNeedsWhatItWillLaunch holds that nobody can have a group launch what they may not launch themselves.
@@ -39,7 +40,7 @@ func TestAScalingGroupNeedsWhatItWillLaunch(t *testing.T) {
 		LaunchTemplateSpecification: template, Overrides: []types.LaunchTemplateOverrides{{InstanceRequirements: &types.InstanceRequirements{}}},
 	}}
 	check(t, "instance requirements", run(alice, "UpdateAutoScalingGroup", &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: str("web"), MixedInstancesPolicy: anyType})[1:2],
-		one("ec2:RunInstances EC2:instance/* ec2:instancetype=*"))
+		one("ec2:RunInstances EC2:instance/* ec2:instancetype="+principal.Undecided))
 	check(t, "its size", run(alice, "UpdateAutoScalingGroup", &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: str("web"), MinSize: aws.Int32(1)}),
 		one("autoscaling:UpdateAutoScalingGroup"+of+"1:autoScalingGroupName/web autoscaling:minsize=1 autoscaling:resourcetag/env=prod"))
 	check(t, "an instance", run(alice, "SetInstanceHealth", &autoscaling.SetInstanceHealthInput{InstanceId: str(instanceID)}), one("autoscaling:SetInstanceHealth"+of+"1:autoScalingGroupName/web"))

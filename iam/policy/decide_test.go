@@ -3,6 +3,8 @@ package policy
 import (
 	"strings"
 	"testing"
+
+	"hive/iam/principal"
 )
 
 // scenario is one case of decisions.txt.
@@ -71,7 +73,7 @@ func (s *scenario) set(t testing.TB, named map[string]string, key, value string)
 		s.context = map[string][]string{}
 		for _, pair := range strings.Fields(value) {
 			name, text, _ := strings.Cut(pair, "=")
-			s.context[name] = []string{text}
+			s.context[name] = []string{strings.Replace(text, "UNDECIDED", principal.Undecided, 1)}
 		}
 	case "identity":
 		p.Identity = append(p.Identity, docs(Identity)...)

@@ -98,7 +98,7 @@ func (e *evaluation) applies(s *statement) bool {
 		return false
 	}
 	for i := range s.conditions {
-		if c := &s.conditions[i]; c.cost == cheap && !c.holds(e) {
+		if c := &s.conditions[i]; c.cost == cheap && !c.holds(e, s.deny) {
 			return false
 		}
 	}
@@ -106,7 +106,7 @@ func (e *evaluation) applies(s *statement) bool {
 		return false
 	}
 	for i := range s.conditions {
-		if c := &s.conditions[i]; c.cost != cheap && !c.holds(e) {
+		if c := &s.conditions[i]; c.cost != cheap && !c.holds(e, s.deny) {
 			return false
 		}
 	}

@@ -4,11 +4,13 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"hive/iam/principal"
 )
 
 // holds tells whether the condition is met. If the request lacks the key, only negated operators, IfExists and ForAllValues are
-// met.
-func (c *condition) holds(e *evaluation) bool {
+// met. denies says that the condition's statement is a Deny.
+func (c *condition) holds(e *evaluation, denies bool) bool {
 	v := e.values(&c.key)
 	if c.cost == dear { // variables might replace it
 		own := *v
@@ -19,6 +21,8 @@ func (c *condition) holds(e *evaluation) bool {
 	}
 	n := v.count()
 	switch {
+	case n == 1 && v.at(0) == principal.Undecided:
+		return denies
 	case n == 0 && c.ifExists:
 		return true
 	case c.quantifier != single:

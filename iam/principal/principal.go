@@ -87,3 +87,7 @@ type Session struct {
 
 // Tag is a session tag or a tag of a user or role.
 type Tag struct{ Key, Value string }
+
+// Undecided is the value of a condition key that is chosen only after the request, such as the type of an instance that a group will launch. It
+// could become anything, so it meets every condition of a Deny and none of an Allow. A client that sends this text gains nothing.
+const Undecided = "\x00undecided"
