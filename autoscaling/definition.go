@@ -170,8 +170,8 @@ func (s *Service) checkTemplates(v *fsm.View, owner fsm.AccountID, d *definition
 	}
 	codes := &s.steps.Service.Parameters
 	if x := p.InstancesDistribution; x != nil {
-		if n := x.OnDemandPercentageAboveBaseCapacity; n != nil && *n != onDemand {
-			return invalid("There are no Spot Instances here: OnDemandPercentageAboveBaseCapacity must be %d.", onDemand)
+		if n := x.OnDemandPercentageAboveBaseCapacity; n != nil && (*n < 0 || *n > onDemand) {
+			return invalid("OnDemandPercentageAboveBaseCapacity must be 0 to %d.", onDemand)
 		}
 		if err := constants.Supports(codes, x, "OnDemandAllocationStrategy", "OnDemandBaseCapacity", "OnDemandPercentageAboveBaseCapacity", "SpotAllocationStrategy", "SpotInstancePools", "SpotMaxPrice"); err != nil {
 			return err
@@ -195,6 +195,15 @@ func (s *Service) checkTemplates(v *fsm.View, owner fsm.AccountID, d *definition
 		}
 	}
 	return completeMixed(v, owner, p.LaunchTemplate.LaunchTemplateSpecification)
+}
+
+// asksForSpot tells whether AWS would launch Spot Instances for a group that is large enough.
+func asksForSpot(d *definition) bool {
+	if d.MixedInstancesPolicy == nil || d.MixedInstancesPolicy.InstancesDistribution == nil {
+		return false
+	}
+	share := d.MixedInstancesPolicy.InstancesDistribution.OnDemandPercentageAboveBaseCapacity
+	return share != nil && *share < onDemand
 }
 
 // completeMixed is complete for a mixed instances policy, whose descriptions always name a version.

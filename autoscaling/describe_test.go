@@ -145,8 +145,8 @@ func TestGroupsThatCannotBeAreRefused(t *testing.T) {
 		{"ValidationError: Both MinHealthyPercentage and MaxHealthyPercentage must be specified.", func(in *sdk.CreateAutoScalingGroupInput) {
 			in.InstanceMaintenancePolicy = &types.InstanceMaintenancePolicy{MinHealthyPercentage: aws.Int32(90)}
 		}},
-		{"ValidationError: There are no Spot Instances here: OnDemandPercentageAboveBaseCapacity must be 100.", func(in *sdk.CreateAutoScalingGroupInput) {
-			in.MixedInstancesPolicy = &types.MixedInstancesPolicy{LaunchTemplate: &types.LaunchTemplate{LaunchTemplateSpecification: in.LaunchTemplate}, InstancesDistribution: &types.InstancesDistribution{OnDemandPercentageAboveBaseCapacity: aws.Int32(0)}}
+		{"ValidationError: OnDemandPercentageAboveBaseCapacity must be 0 to 100.", func(in *sdk.CreateAutoScalingGroupInput) {
+			in.MixedInstancesPolicy = &types.MixedInstancesPolicy{LaunchTemplate: &types.LaunchTemplate{LaunchTemplateSpecification: in.LaunchTemplate}, InstancesDistribution: &types.InstancesDistribution{OnDemandPercentageAboveBaseCapacity: aws.Int32(101)}}
 			in.LaunchTemplate = nil
 		}},
 		{"ValidationError: Valid requests must contain either LaunchTemplate or MixedInstancesPolicy parameter, not both.", func(in *sdk.CreateAutoScalingGroupInput) {

@@ -51,7 +51,11 @@ func (l *look) grow(have, launches int32) error {
 
 // grown returns the cause of a launch.
 func (l *look) grown(from, to int32) string {
-	return fmt.Sprintf("%s%san instance was started in response to a difference between desired and actual capacity, increasing the capacity from %d to %d.", l.reason(), l.stamp(), from, to)
+	cause := fmt.Sprintf("%s%san instance was started in response to a difference between desired and actual capacity, increasing the capacity from %d to %d.", l.reason(), l.stamp(), from, to)
+	if asksForSpot(&l.def) {
+		cause += "  There is no Spot capacity here, so it is an On-Demand Instance."
+	}
+	return cause
 }
 
 // shrink terminates the instances that are too many, or returns them to the warm pool.
