@@ -179,6 +179,8 @@ func (s *Service) balancerOut(r balancerRow) types.LoadBalancer {
 	}
 	if len(r.Groups) > 0 {
 		out.SecurityGroups = groupIDs(r.Groups)
+	}
+	if r.Enforces {
 		out.EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic = aws.String("on")
 	}
 	return out

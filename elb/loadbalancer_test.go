@@ -136,6 +136,14 @@ func TestSecurityGroupsAreThoseOfTheInterfaces(t *testing.T) {
 		t.Fatal(err)
 	}
 	has(groups[1])
+	for _, said := range []types.EnforceSecurityGroupInboundRulesOnPrivateLinkTrafficEnum{"", "on"} {
+		_, err := r.client.SetSecurityGroups(ctx, &sdk.SetSecurityGroupsInput{LoadBalancerArn: arn, SecurityGroups: groups[1:], EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic: said})
+		ec2test.WantCode(t, err, "")
+		now, err := r.client.DescribeLoadBalancers(ctx, &sdk.DescribeLoadBalancersInput{Names: []string{"front"}})
+		if err != nil || aws.ToString(now.LoadBalancers[0].EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic) != string(said) {
+			t.Errorf("after %q for PrivateLink: %+v, %v", said, now, err)
+		}
+	}
 	_, err = r.client.SetSecurityGroups(ctx, &sdk.SetSecurityGroupsInput{LoadBalancerArn: arn, SecurityGroups: []string{"sg-0123456789abcdef0"}})
 	ec2test.WantCode(t, err, "InvalidSecurityGroup")
 	_, err = r.client.SetSecurityGroups(ctx, &sdk.SetSecurityGroupsInput{LoadBalancerArn: r.balancer("open", r.subnets[1]).LoadBalancerArn, SecurityGroups: groups})

@@ -241,6 +241,7 @@ func (s *Service) SetSecurityGroups(ctx context.Context, c *principal.Caller, in
 			return unsuitable("You must specify at least one security group")
 		}
 		x.Groups = groups
+		x.Enforces = x.Enforces || len(groups) > 0 && in.EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic != ""
 		for _, n := range fsm.Interfaces.ReadBy(d, fsm.ByVPC, string(x.VPC)) {
 			if n.Manager == string(x.ID) {
 				n.Groups = groups

@@ -8,8 +8,8 @@ import (
 // LoadBalancerID is "elb-" and 16 hex digits, which the load balancer's ARN has. Requests use the ARN or the name.
 type LoadBalancerID string
 
-// LoadBalancer is a network load balancer. It has an interface in each of its subnets, whose Manager is its ID. Each node sends what its own guests
-// address to these interfaces directly to the targets, so a load balancer needs no node of its own.
+// LoadBalancer is a network load balancer. It has an interface in each of its subnets, whose Manager is its ID. Unless PreserveClientIP is off, each
+// node sends what its own guests address to these interfaces directly to the targets.
 type LoadBalancer struct {
 	Meta
 	ID         LoadBalancerID    `cbor:"1,keyasint"`
@@ -23,6 +23,7 @@ type LoadBalancer struct {
 	Created    int64             `cbor:"9,keyasint"`           // Unix ms
 	Tags       []Tag             `cbor:"10,keyasint,omitempty"`
 	Drawn      []SubnetID        `cbor:"11,keyasint,omitempty"` // of an internal one: where its owner did not choose the private address
+	Enforces   bool              `cbor:"12,keyasint,omitempty"` // its owner has said that Groups also judge PrivateLink traffic; AWS tells it only then
 }
 
 // Listener is a port of a load balancer.
@@ -161,8 +162,28 @@ func (x *LoadBalancer) DNSName(region string) string {
 	return x.Name + "-" + strings.TrimPrefix(string(x.ID), "elb-") + ".elb." + region + ".amazonaws.com"
 }
 
-// CrossZone is the attribute that has a load balancer send connections to the targets of all zones, not only to those of the zone where they arrive.
-const CrossZone = "load_balancing.cross_zone.enabled"
+// Attributes of load balancers and target groups that the nodes follow.
+const (
+	// CrossZone has a load balancer send connections to the targets of all zones, not only to those of the zone where they arrive.
+	CrossZone = "load_balancing.cross_zone.enabled"
+	// ClientRouting says how often the load balancer's name leads to the address in the client's own zone: always with ZoneAffinity, mostly with
+	// PartialZoneAffinity.
+	ClientRouting = "dns_record.client_routing_policy"
+	// Stickiness has all connections from one address go to the same target.
+	Stickiness = "stickiness.enabled"
+	// PreserveClientIP is "false" if targets see the load balancer's address in the place of the client's.
+	PreserveClientIP = "preserve_client_ip.enabled"
+	// EndDeregistered ends the connections of a target when its deregistration is over.
+	EndDeregistered = "deregistration_delay.connection_termination.enabled"
+	// EndUnhealthy ends the connections of a target that has become unhealthy.
+	EndUnhealthy = "target_health_state.unhealthy.connection_termination.enabled"
+)
+
+// Values of ClientRouting.
+const (
+	ZoneAffinity        = "availability_zone_affinity"
+	PartialZoneAffinity = "partial_availability_zone_affinity"
+)
 
 // AttributeOf returns an attribute that differs from its default, or "".
 func AttributeOf(list []Tag, key string) string {
