@@ -21,6 +21,8 @@ type attribute struct {
 	key, usual string
 	words      []string // that the value can be
 	most       int      // of a number from 0 on
+	// refuses says why the resource cannot have a value, before the other checks do. nil: it has no reasons of its own.
+	refuses func(value string) error
 }
 
 const yes, no = "true", "false"
@@ -50,7 +52,7 @@ func balancerAttributes(x *fsm.LoadBalancer) []attribute {
 
 // groupAttributes returns the attributes of the target groups of network load balancers. Source: "TargetGroupAttribute", as above. The nodes leave
 // connections alone once these have a target, so the attributes that would end them are off, also where AWS has them on.
-func groupAttributes() []attribute {
+func groupAttributes(x *fsm.TargetGroup) []attribute {
 	const health = "target_group_health."
 	return []attribute{
 		{key: "deregistration_delay.connection_termination.enabled", usual: no},
@@ -58,8 +60,13 @@ func groupAttributes() []attribute {
 		{key: fsm.CrossZone, usual: "use_load_balancer_configuration", words: []string{yes, no, "use_load_balancer_configuration"}},
 		{key: "preserve_client_ip.enabled", usual: yes},
 		{key: "proxy_protocol_v2.enabled", usual: no},
-		{key: "stickiness.enabled", usual: no},
-		{key: "stickiness.type", usual: "source_ip"},
+		{key: fsm.Stickiness, usual: no, words: yesOrNo},
+		{key: "stickiness.type", usual: "source_ip", refuses: func(value string) error {
+			if !slices.Contains([]string{"lb_cookie", "app_cookie", "source_ip_dest_ip", "source_ip_dest_ip_proto"}, value) {
+				return nil
+			}
+			return unsuitable("Stickiness type '%s' is not supported for target groups with the %s protocol", value, x.Protocol)
+		}},
 		{key: health + "dns_failover.minimum_healthy_targets.count", usual: "1"},
 		{key: health + "dns_failover.minimum_healthy_targets.percentage", usual: "off"},
 		{key: health + "unhealthy_state_routing.minimum_healthy_targets.count", usual: "1"},
@@ -79,6 +86,11 @@ func listenerAttributes(l *fsm.Listener) []attribute {
 
 // check refuses a value that the attribute cannot have.
 func (a attribute) check(value string) error {
+	if a.refuses != nil {
+		if err := a.refuses(value); err != nil {
+			return err
+		}
+	}
 	n, err := strconv.Atoi(value)
 	switch {
 	case value == a.usual, slices.Contains(a.words, value):
@@ -172,7 +184,7 @@ func (s *Service) ModifyLoadBalancerAttributes(
 }
 
 func groupAttributesOut(x *fsm.TargetGroup) []types.TargetGroupAttribute {
-	return operation.Each(allValues(x.Attributes, groupAttributes()), func(t fsm.Tag) types.TargetGroupAttribute {
+	return operation.Each(allValues(x.Attributes, groupAttributes(x)), func(t fsm.Tag) types.TargetGroupAttribute {
 		return types.TargetGroupAttribute{Key: &t.Key, Value: &t.Value}
 	})
 }
@@ -202,7 +214,7 @@ func (s *Service) ModifyTargetGroupAttributes(
 		if err != nil {
 			return err
 		}
-		if x.Attributes, err = alter(x.Attributes, groupAttributes(), changes); err != nil {
+		if x.Attributes, err = alter(x.Attributes, groupAttributes(&x), changes); err != nil {
 			return err
 		}
 		fsm.TargetGroups.Save(d, x.Key(), x)

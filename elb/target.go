@@ -86,7 +86,7 @@ func (s *Service) DeregisterTargets(ctx context.Context, c *principal.Caller, in
 
 // drain deregisters targets of a group. Those that get no connections are removed at once.
 func (s *Service) drain(d *fsm.Draft, g *fsm.TargetGroup, ends func(fsm.Target) bool) {
-	seconds, err := strconv.Atoi(valueOf(g.Attributes, groupAttributes(), deregistrationTime))
+	seconds, err := strconv.Atoi(valueOf(g.Attributes, groupAttributes(g), deregistrationTime))
 	if err != nil || len(usersOf(d, *g)) == 0 {
 		seconds = 0
 	}

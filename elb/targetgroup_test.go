@@ -97,7 +97,8 @@ func TestAttributesHaveAWSDefaults(t *testing.T) {
 		t.Error("a default is not that of AWS")
 	}
 	for _, x := range [][3]string{
-		{"deregistration_delay.timeout_seconds", "3600", ""}, {"deregistration_delay.timeout_seconds", "3601", "ValidationError"}, {"stickiness.enabled", "true", "InvalidConfigurationRequest"},
+		{"deregistration_delay.timeout_seconds", "3600", ""}, {"deregistration_delay.timeout_seconds", "3601", "ValidationError"}, {fsm.Stickiness, "true", ""},
+		{"stickiness.type", "lb_cookie", "InvalidConfigurationRequest"},
 		{"preserve_client_ip.enabled", "true", ""}, {"preserve_client_ip.enabled", "false", "InvalidConfigurationRequest"}, {"proxy_protocol_v2.enabled", "true", "InvalidConfigurationRequest"},
 		{"slow_start.duration_seconds", "30", "ValidationError"}, {fsm.CrossZone, "true", ""}, {fsm.CrossZone, "maybe", "ValidationError"}, {fsm.CrossZone, "use_load_balancer_configuration", ""},
 	} {

@@ -20,6 +20,7 @@ type field struct {
 	set   nftables.SetDatatype
 	only  byte // the version of the packets that have it, as in NFPROTO_IPV4; 0: both
 	load  func(register uint32) expr.Any
+	then  func(register uint32) expr.Any // computes the field from what is loaded; nil: that is the field
 	parse func(string) ([]byte, error)
 }
 
@@ -50,6 +51,7 @@ var fields = map[vpc.Field]field{
 	vpc.ICMPType:         {set: nftables.TypeICMPType, load: payload(expr.PayloadBaseTransportHeader, 0, 1), parse: byteValue},
 	vpc.Draw:             {set: nftables.TypeInteger, load: numbers(8), parse: number},
 	vpc.Share:            {set: nftables.TypeMark, load: numbers(256), parse: number},
+	vpc.SourceShare:      {set: nftables.TypeMark, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseNetworkHeader, 12, 4), then: hash(256), parse: number},
 	vpc.SixICMPType:      {set: nftables.TypeICMP6Type, load: payload(expr.PayloadBaseTransportHeader, 0, 1), parse: byteValue},
 	vpc.SixICMPCode:      {set: nftables.TypeICMPV6Code, load: payload(expr.PayloadBaseTransportHeader, 1, 1), parse: byteValue},
 	vpc.InnerDestination: {set: nftables.TypeIPAddr, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseTransportHeader, innerHeader+16, 4), parse: addressBytes},
@@ -70,6 +72,13 @@ func payload(base expr.PayloadBase, offset, length uint32) func(uint32) expr.Any
 func numbers(n uint32) func(uint32) expr.Any {
 	return func(r uint32) expr.Any {
 		return &expr.Numgen{Register: r, Modulus: n, Type: unix.NFT_NG_RANDOM}
+	}
+}
+
+// hash turns 4 bytes into a number below n. Without a seed, the kernel would draw one for each rule.
+func hash(n uint32) func(uint32) expr.Any {
+	return func(r uint32) expr.Any {
+		return &expr.Hash{SourceRegister: r, DestRegister: r, Length: 4, Modulus: n, Seed: 1, Type: expr.HashTypeJenkins}
 	}
 }
 
@@ -221,7 +230,9 @@ func compileMatch(m vpc.Match, vmap bool, sets map[string]*nftables.Set) ([]expr
 			out = append(out, &expr.Meta{Key: expr.MetaKeyIIFTYPE, Register: register},
 				&expr.Cmp{Op: expr.CmpOpEq, Register: register, Data: binary.NativeEndian.AppendUint16(nil, unix.ARPHRD_ETHER)})
 		}
-		out = append(out, f.load(register))
+		if out = append(out, f.load(register)); f.then != nil {
+			out = append(out, f.then(register))
+		}
 		register += (f.set.Bytes + 3) / 4
 	}
 	if m.Set == "" {

@@ -21,6 +21,7 @@ import (
 
 const (
 	targetMap  = "targets" // from listeners and numbers to addresses and ports of targets
+	stickyMap  = "sticky"  // the same for listeners whose clients keep their target
 	enteredMap = "entered" // from targets of connections from outside to the private address of their load balancer
 )
 
@@ -33,6 +34,7 @@ type listener struct {
 	protocol string // "tcp", "udp"
 	port     uint16
 	targets  []netip.AddrPort // in order
+	sticky   bool             // the client's address chooses the target
 }
 
 // gate is an interface of a load balancer, and the node that has it.
@@ -117,9 +119,9 @@ func (x *network) readBalancers(v *fsm.View) {
 				if cmp.Or(fsm.AttributeOf(group.Attributes, fsm.CrossZone), fsm.AttributeOf(b.Attributes, fsm.CrossZone)) == "true" {
 					zone = ""
 				}
-				targets := x.targetsOf(v, group, zone, at)
-				for _, protocol := range transports[l.Protocol] {
-					x.listeners = append(x.listeners, listener{address, protocol, l.Port, targets})
+				one := listener{address: address, port: l.Port, targets: x.targetsOf(v, group, zone, at), sticky: fsm.AttributeOf(group.Attributes, fsm.Stickiness) == "true"}
+				for _, one.protocol = range transports[l.Protocol] {
+					x.listeners = append(x.listeners, one)
 				}
 			}
 		}
@@ -195,6 +197,7 @@ func (x *network) targetPort(v *fsm.View, t fsm.Target, at map[netip.Addr]int) (
 // addListeners adds the map that spreads connections over targets, and the one that has targets on other nodes answer to this one.
 func (r *Ruleset) addListeners(x *network) {
 	targets := Set{Name: targetMap, Key: []Field{Destination, Protocol, DestPort, Share}, Targets: true}
+	sticky := Set{Name: stickyMap, Key: []Field{Destination, Protocol, DestPort, SourceShare}, Targets: true}
 	entered := Set{Name: enteredMap, Key: []Field{Destination, Protocol, DestPort}, Addresses: true}
 	behind := map[string]bool{}
 	for _, l := range x.listeners {
@@ -202,10 +205,13 @@ func (r *Ruleset) addListeners(x *network) {
 		if i := slices.IndexFunc(x.gates, func(g gate) bool { return g.private == l.address }); i >= 0 {
 			at = append(at, x.gates[i].public...)
 		}
-		port := strconv.Itoa(int(l.port))
+		port, into := strconv.Itoa(int(l.port)), &targets
+		if l.sticky {
+			into = &sticky
+		}
 		for _, a := range at {
 			for i := range min(shares, shares*len(l.targets)) {
-				targets.Elements = append(targets.Elements, Element{
+				into.Elements = append(into.Elements, Element{
 					Key: []string{a.String(), l.protocol, port, strconv.Itoa(i)}, Address: l.targets[i%len(l.targets)].String(),
 				})
 			}
@@ -219,6 +225,14 @@ func (r *Ruleset) addListeners(x *network) {
 		}
 	}
 	r.Sets = append(r.Sets, targets, entered)
+	if x.sticks() {
+		r.Sets = append(r.Sets, sticky)
+	}
+}
+
+// sticks tells whether the clients of any listener keep their target.
+func (x *network) sticks() bool {
+	return slices.ContainsFunc(x.listeners, func(l listener) bool { return l.sticky })
 }
 
 // readBalanced lists the links of the guests on this node that listeners send to. Their answers have to pass the namespace.

@@ -100,12 +100,15 @@ func publicMaps(list []Public) []Set {
 }
 
 // publicChain sends new connections from outside to the private address, those to load balancers to a target, and those to endpoints to the AWS API.
-func publicChain(s Space) Chain {
+func publicChain(s Space, x *network) Chain {
 	c := Chain{Name: "public", Hook: "prerouting", Priority: -100, NAT: true, Rules: []Rule{
 		when(ToTarget, in(targetMap, Destination, Protocol, DestPort, Share)),
 		when(ToDestination, is(InLink, outsideLink), in(publicMap, Destination)),
 		when(ToDestination, in(endpointMap, Destination)),
 	}}
+	if x.sticks() {
+		c.Rules = append(c.Rules, when(ToTarget, in(stickyMap, Destination, Protocol, DestPort, SourceShare)))
+	}
 	if s.Six != nil {
 		c.Rules = append(c.Rules, when(ToDestination, in(six.prefix+endpointMap, SixDestination)))
 	}

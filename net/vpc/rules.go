@@ -44,6 +44,8 @@ const (
 	Draw Field = "numgen random mod 8"
 	// Share is one too, for the targets of load balancers.
 	Share Field = "numgen random mod 256"
+	// SourceShare is a number like Share that depends on the source address alone. It is the same on all nodes.
+	SourceShare Field = "jhash ip saddr mod 256"
 )
 
 // Set is a named set of values of its fields, or a map from values to verdicts or addresses.
@@ -171,7 +173,7 @@ func rules(s Space, x *network) []Ruleset {
 	r.addEndpoints(x, four)
 	r.addListeners(x)
 	r.addIngress(s, x)
-	r.Chains = append(r.Chains, guardChain(x, passingRules), inputChain(), egressChain(four), forwardChain(s, x, four), publicChain(s), leavingChain(s, x))
+	r.Chains = append(r.Chains, guardChain(x, passingRules), inputChain(), egressChain(four), forwardChain(s, x, four), publicChain(s, x), leavingChain(s, x))
 	r.addSix(s, x)
 	out := []Ruleset{arpRules(guests), r}
 	for _, r := range out {

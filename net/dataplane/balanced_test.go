@@ -1,0 +1,132 @@
+package dataplane
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"hive/fsm"
+	"hive/net/nettest"
+)
+
+// The addresses of the load balancer of a balanced VPC.
+const balancerPrivate, balancerPublic = "172.31.0.50", "203.0.113.50"
+
+// balanced is a VPC with a client and a target on each of two nodes, and a load balancer whose interface is on the first node.
+type balanced struct {
+	*nettest.World
+	t                *testing.T
+	group            fsm.TargetGroup
+	nodes            []*node
+	clients, targets []*guest
+	internet         *guest
+}
+
+func newBalanced(t *testing.T) *balanced {
+	t.Helper()
+	b := &balanced{World: nettest.New(t, "n1", "n2"), t: t}
+	b.Account(1)
+	b.Online(1)
+	var guests []nettest.Guest
+	for i, address := range []string{"172.31.0.5", "172.31.0.6", "172.31.16.7", "172.31.16.8"} {
+		guests = append(guests, nettest.Guest{Account: 1, Node: []fsm.NodeID{"n1", "n2"}[i%2], Address: address, Number: i + 1})
+	}
+	b.Launch(guests...)
+	b.group = balance(b.World, balancerPrivate, nil, guests[2:]...)
+	permit(b.World, 1)
+	b.Decide(func(d *fsm.Draft) {
+		fsm.SecurityGroupRules.Save(d, "sgr-udp", fsm.SecurityGroupRule{
+			ID: "sgr-udp", Account: b.group.Account, Group: nettest.SecurityGroup(1), Protocol: "udp", From: 7, To: 7, CIDR: "0.0.0.0/0",
+		})
+		fsm.Addresses.Save(d, balancerPublic, fsm.Address{
+			Public: balancerPublic, ID: "eipalloc-1", Account: b.group.Account, Association: "eipassoc-1", Interface: "eni-elb", Private: balancerPrivate,
+		})
+	})
+	b.nodes, b.internet, _ = lan(t, b.World, 2)
+	for i, n := range b.nodes {
+		b.clients, b.targets = append(b.clients, ready(t, n, guests[i])), append(b.targets, ready(t, n, guests[2+i]))
+	}
+	return b
+}
+
+// change records a change of the target group, and waits until the nodes follow it.
+func (b *balanced) change(edit func(*fsm.TargetGroup)) {
+	b.t.Helper()
+	b.Decide(func(d *fsm.Draft) {
+		g, _ := fsm.TargetGroups.Read(d, b.group.Key())
+		edit(&g)
+		fsm.TargetGroups.Save(d, g.Key(), g)
+	})
+	b.settle()
+}
+
+// set gives the target group this attribute and no other.
+func (b *balanced) set(key, value string) {
+	b.t.Helper()
+	b.change(func(g *fsm.TargetGroup) { g.Attributes = []fsm.Tag{{Key: key, Value: value}} })
+}
+
+// settle has the nodes apply the records.
+func (b *balanced) settle() {
+	b.t.Helper()
+	for _, n := range b.nodes {
+		must(b.t, n.reconcile(false))
+	}
+}
+
+// door returns the address and port of the listener for a client.
+func (b *balanced) door(from *guest) string {
+	if from == b.internet {
+		return balancerPublic + ":80"
+	}
+	return balancerPrivate + ":80"
+}
+
+// answers returns the different answers to 24 connections of a client, in order.
+func (b *balanced) answers(from *guest, network string) []string {
+	b.t.Helper()
+	seen := map[string]bool{}
+	for range 24 {
+		eventually(b.t, func() error {
+			text, err := from.askAt(network, b.door(from))
+			if err != nil {
+				return fmt.Errorf("%s from %s: %w", network, from.Address, err)
+			}
+			seen[text] = true
+			return nil
+		})
+	}
+	return slices.Sorted(maps.Keys(seen))
+}
+
+func TestAClientOfAStickyGroupKeepsItsTarget(t *testing.T) {
+	b := newBalanced(t)
+	b.set(fsm.Stickiness, "true")
+	for _, from := range append(b.clients, b.internet) {
+		if got := b.answers(from, "tcp4"); len(got) != 1 {
+			t.Errorf("%s gets the answers %q", from.Address, got)
+		}
+	}
+	if tcp, udp := b.answers(b.clients[1], "tcp4"), b.answers(b.clients[1], "udp4"); !slices.Equal(tcp, udp) {
+		t.Errorf("answers by TCP: %q, by UDP: %q", tcp, udp)
+	}
+	reached := map[string]bool{}
+	for i := range 8 { // the hash has a fixed seed, so these addresses always get the same targets
+		b.internet.do(fmt.Sprintf("ip addr add 203.0.113.%d/32 dev lan", 100+i))
+		b.internet.do(fmt.Sprintf("ip route replace %s dev lan src 203.0.113.%d", balancerPublic, 100+i))
+		text, err := b.internet.askAt("tcp4", b.door(b.internet))
+		must(t, err)
+		reached[text[len(text)-len(b.targets[0].Address):]] = true
+	}
+	if len(reached) != 2 {
+		t.Errorf("different clients reach %v", reached)
+	}
+	if out, err := b.nodes[0].in(b.group.VPC, "nft list ruleset"); err != nil {
+		t.Errorf("operators cannot read the rules: %v\n%s", err, out)
+	}
+	b.set(fsm.Stickiness, "false")
+	if got := b.answers(b.clients[0], "tcp4"); len(got) != 2 {
+		t.Errorf("without stickiness: %q", got)
+	}
+}
