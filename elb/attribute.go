@@ -58,7 +58,12 @@ func groupAttributes(x *fsm.TargetGroup) []attribute {
 		{key: "deregistration_delay.connection_termination.enabled", usual: no},
 		{key: deregistrationTime, usual: "300", most: 3600},
 		{key: fsm.CrossZone, usual: "use_load_balancer_configuration", words: []string{yes, no, "use_load_balancer_configuration"}},
-		{key: "preserve_client_ip.enabled", usual: yes},
+		{key: fsm.PreserveClientIP, usual: yes, words: yesOrNo, refuses: func(value string) error {
+			if value != no || x.Protocol == fsm.ProtocolTCP {
+				return nil
+			}
+			return unsuitable("Client IP preservation cannot be disabled for target groups with the %s protocol: use a group with TCP.", x.Protocol)
+		}},
 		{key: "proxy_protocol_v2.enabled", usual: no},
 		{key: fsm.Stickiness, usual: no, words: yesOrNo},
 		{key: "stickiness.type", usual: "source_ip", refuses: func(value string) error {

@@ -99,7 +99,7 @@ func TestAttributesHaveAWSDefaults(t *testing.T) {
 	for _, x := range [][3]string{
 		{"deregistration_delay.timeout_seconds", "3600", ""}, {"deregistration_delay.timeout_seconds", "3601", "ValidationError"}, {fsm.Stickiness, "true", ""},
 		{"stickiness.type", "lb_cookie", "InvalidConfigurationRequest"},
-		{"preserve_client_ip.enabled", "true", ""}, {"preserve_client_ip.enabled", "false", "InvalidConfigurationRequest"}, {"proxy_protocol_v2.enabled", "true", "InvalidConfigurationRequest"},
+		{"preserve_client_ip.enabled", "true", ""}, {"preserve_client_ip.enabled", "false", ""}, {"proxy_protocol_v2.enabled", "true", "InvalidConfigurationRequest"},
 		{"slow_start.duration_seconds", "30", "ValidationError"}, {fsm.CrossZone, "true", ""}, {fsm.CrossZone, "maybe", "ValidationError"}, {fsm.CrossZone, "use_load_balancer_configuration", ""},
 	} {
 		err := change(x[0], x[1])
@@ -108,6 +108,8 @@ func TestAttributesHaveAWSDefaults(t *testing.T) {
 			t.Errorf("%s is %s, want %s", x[0], value(x[0]), x[1])
 		}
 	}
+	g = r.group("datagrams", func(in *sdk.CreateTargetGroupInput) { in.Protocol = types.ProtocolEnumTcpUdp })
+	ec2test.WantCode(t, change(fsm.PreserveClientIP, "false"), "InvalidConfigurationRequest")
 
 	balancer, err := r.client.ModifyLoadBalancerAttributes(ctx, &sdk.ModifyLoadBalancerAttributesInput{LoadBalancerArn: b.LoadBalancerArn, Attributes: []types.LoadBalancerAttribute{
 		{Key: aws.String("deletion_protection.enabled"), Value: aws.String("true")}, {Key: aws.String("access_logs.s3.enabled"), Value: aws.String("false")},

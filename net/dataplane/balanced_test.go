@@ -1,10 +1,14 @@
 package dataplane
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
+	"sync"
 	"testing"
+	"time"
 
 	"hive/fsm"
 	"hive/net/nettest"
@@ -98,6 +102,103 @@ func (b *balanced) answers(from *guest, network string) []string {
 		})
 	}
 	return slices.Sorted(maps.Keys(seen))
+}
+
+// The security groups of a balanced VPC, once it is guarded.
+const clientGroup, targetGroup, balancerGroup fsm.SecurityGroupID = "sg-clients", "sg-targets", "sg-balancer"
+
+// guard gives the clients and the targets security groups of their own, without rules.
+func (b *balanced) guard() {
+	b.Decide(func(d *fsm.Draft) {
+		for id, members := range map[fsm.SecurityGroupID][]*guest{clientGroup: b.clients, targetGroup: b.targets, balancerGroup: nil} {
+			fsm.SecurityGroups.Save(d, id, fsm.SecurityGroup{ID: id, Account: b.group.Account, VPC: b.group.VPC, Name: string(id), Ruled: true})
+			for _, g := range members {
+				n, _ := fsm.Interfaces.Read(d, g.Interface())
+				n.Groups = []fsm.SecurityGroupID{id}
+				fsm.Interfaces.Save(d, n.ID, n)
+			}
+		}
+	})
+}
+
+// allow replaces the only rule that a security group has for one direction. peer is a range or a security group.
+func (b *balanced) allow(group fsm.SecurityGroupID, egress bool, port int32, peer string) {
+	b.t.Helper()
+	r := fsm.SecurityGroupRule{
+		ID: fsm.SecurityGroupRuleID(fmt.Sprintf("sgr-%s-%t", group, egress)), Account: b.group.Account, Group: group, Egress: egress, Protocol: "tcp", From: port, To: port,
+	}
+	if _, _, err := net.ParseCIDR(peer); err == nil {
+		r.CIDR = peer
+	} else {
+		r.Peer = fsm.SecurityGroupID(peer)
+	}
+	b.Decide(func(d *fsm.Draft) { fsm.SecurityGroupRules.Save(d, r.ID, r) })
+	b.settle()
+}
+
+// seenAs checks that the clients reach both targets, which see this address, or that of each client if it is "".
+func (b *balanced) seenAs(address string, clients ...*guest) {
+	b.t.Helper()
+	for _, from := range clients {
+		var want []string
+		for _, to := range b.targets {
+			want = append(want, cmp.Or(address, from.Address)+" hello at "+to.Address)
+		}
+		if got := b.answers(from, "tcp4"); !slices.Equal(got, want) {
+			b.t.Errorf("%s gets the answers %q, want %q", from.Address, got, want)
+		}
+	}
+}
+
+// shut checks that none of 12 connections of each client is made. They are tried at the same time, because nothing answers them.
+func (b *balanced) shut(why string, address func(*guest) string, clients ...*guest) {
+	b.t.Helper()
+	var tries sync.WaitGroup
+	for _, from := range slices.Repeat(clients, 12) {
+		tries.Go(func() {
+			if conn, err := from.dial("tcp4", address(from), 250*time.Millisecond); err == nil {
+				conn.Close()
+				b.t.Errorf("%s, but %s reaches %s", why, from.Address, address(from))
+			}
+		})
+	}
+	tries.Wait()
+}
+
+func TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved(t *testing.T) {
+	b := newBalanced(t)
+	b.seenAs("", b.clients...)
+	b.set(fsm.PreserveClientIP, "false")
+	everybody := append(slices.Clone(b.clients), b.internet)
+	b.seenAs(balancerPrivate, append(everybody, b.targets...)...) // targets reach themselves too
+
+	b.guard()
+	b.allow(clientGroup, true, 80, balancerPrivate+"/32")
+	b.allow(targetGroup, false, 7, balancerPrivate+"/32")
+	b.seenAs(balancerPrivate, everybody...)
+	b.allow(targetGroup, false, 7, string(clientGroup))
+	b.shut("the targets permit only the clients", b.door, everybody...)
+	b.allow(targetGroup, false, 7, balancerPrivate+"/32")
+	b.allow(clientGroup, true, 7, string(targetGroup))
+	b.shut("the clients may send only to the targets", b.door, b.clients...)
+	b.allow(clientGroup, true, 80, balancerPrivate+"/32")
+
+	// The targets' subnet exchanges packets with these ranges alone.
+	border := func(from, to string) {
+		b.Decide(func(d *fsm.Draft) {
+			fsm.NetworkACLs.Save(d, "acl-1", fsm.NetworkACL{
+				ID: "acl-1", Account: b.group.Account, VPC: b.group.VPC, Associations: []fsm.NetworkACLAssociation{{ID: "aclassoc-1", Subnet: nettest.Subnet(1, 1)}},
+				Entries: []fsm.NetworkACLEntry{{Number: 1, Allow: true, Protocol: "-1", CIDR: from}, {Number: 1, Egress: true, Allow: true, Protocol: "-1", CIDR: to}},
+			})
+		})
+		b.settle()
+	}
+	border(balancerPrivate+"/32", balancerPrivate+"/32")
+	b.seenAs(balancerPrivate, everybody...)
+	border("172.31.0.0/28", "0.0.0.0/0")
+	b.shut("the subnet lets only the clients in", b.door, everybody...)
+	border("0.0.0.0/0", "172.31.0.0/28")
+	b.shut("the subnet lets only answers to the clients out", b.door, everybody...)
 }
 
 func TestAClientOfAStickyGroupKeepsItsTarget(t *testing.T) {

@@ -52,6 +52,7 @@ var fields = map[vpc.Field]field{
 	vpc.Draw:             {set: nftables.TypeInteger, load: numbers(8), parse: number},
 	vpc.Share:            {set: nftables.TypeMark, load: numbers(256), parse: number},
 	vpc.SourceShare:      {set: nftables.TypeMark, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseNetworkHeader, 12, 4), then: hash(256), parse: number},
+	vpc.Mark:             {set: nftables.TypeMark, load: tracked(expr.CtKeyMARK), parse: number},
 	vpc.SixICMPType:      {set: nftables.TypeICMP6Type, load: payload(expr.PayloadBaseTransportHeader, 0, 1), parse: byteValue},
 	vpc.SixICMPCode:      {set: nftables.TypeICMPV6Code, load: payload(expr.PayloadBaseTransportHeader, 1, 1), parse: byteValue},
 	vpc.InnerDestination: {set: nftables.TypeIPAddr, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseTransportHeader, innerHeader+16, 4), parse: addressBytes},
@@ -60,6 +61,10 @@ var fields = map[vpc.Field]field{
 
 func meta(key expr.MetaKey) func(uint32) expr.Any {
 	return func(r uint32) expr.Any { return &expr.Meta{Key: key, Register: r} }
+}
+
+func tracked(key expr.CtKey) func(uint32) expr.Any {
+	return func(r uint32) expr.Any { return &expr.Ct{Key: key, Register: r} }
 }
 
 func payload(base expr.PayloadBase, offset, length uint32) func(uint32) expr.Any {
@@ -179,6 +184,10 @@ func compile(r vpc.Rule, sets map[string]*nftables.Set) ([]expr.Any, error) {
 		write.OperationType, write.SourceRegister, write.Len, write.CsumType = expr.PayloadWrite, firstRegister, 4, expr.CsumTypeInet
 		return append(out, &write), nil
 	}
+	if word, value, _ := strings.Cut(string(r.Verdict), " "); word == string(vpc.SetMark) {
+		mark, err := number(value)
+		return append(out, &expr.Immediate{Register: firstRegister, Data: mark}, &expr.Ct{Key: expr.CtKeyMARK, Register: firstRegister, SourceRegister: true}), err
+	}
 	v, err := verdict(r.Verdict)
 	return append(out, v), err
 }
@@ -255,8 +264,17 @@ func compileMatch(m vpc.Match, vmap bool, sets map[string]*nftables.Set) ([]expr
 	return append(out, look), nil
 }
 
-// compare compares the loaded field with a value, a range "80-90", a prefix "10.0.0.0/8", or the beginning of a name "hive*".
+// compare compares the loaded field with a value, a range "80-90", a prefix "10.0.0.0/8", a number under a mask "4&6", or the beginning of a
+// name "hive*".
 func compare(f field, value string) ([]expr.Any, error) {
+	if bits, under, ok := strings.Cut(value, "&"); ok {
+		raw, err := f.parse(bits)
+		if err != nil {
+			return nil, err
+		}
+		mask, err := f.parse(under)
+		return masked(raw, mask), err
+	}
 	if first, last, ok := strings.Cut(value, "-"); ok && f.set == nftables.TypeInetService {
 		from, err := f.parse(first)
 		if err != nil {
@@ -274,17 +292,21 @@ func compare(f field, value string) ([]expr.Any, error) {
 		if err != nil || int(n) > 8*len(raw) {
 			return nil, fmt.Errorf("not a prefix length: %q", bits)
 		}
-		return []expr.Any{
-			&expr.Bitwise{SourceRegister: firstRegister, DestRegister: firstRegister, Len: uint32(len(raw)),
-				Mask: net.CIDRMask(int(n), 8*len(raw)), Xor: make([]byte, len(raw))},
-			&expr.Cmp{Op: expr.CmpOpEq, Register: firstRegister, Data: raw},
-		}, nil
+		return masked(raw, net.CIDRMask(int(n), 8*len(raw))), nil
 	}
 	if prefix, ok := strings.CutSuffix(value, "*"); ok && f.set == nftables.TypeIFName {
 		return []expr.Any{&expr.Cmp{Op: expr.CmpOpEq, Register: firstRegister, Data: []byte(prefix)}}, nil
 	}
 	data, err := f.parse(value)
 	return []expr.Any{&expr.Cmp{Op: expr.CmpOpEq, Register: firstRegister, Data: data}}, err
+}
+
+// masked compares the bits of the loaded field that a mask has.
+func masked(value, mask []byte) []expr.Any {
+	return []expr.Any{
+		&expr.Bitwise{SourceRegister: firstRegister, DestRegister: firstRegister, Len: uint32(len(mask)), Mask: mask, Xor: make([]byte, len(mask))},
+		&expr.Cmp{Op: expr.CmpOpEq, Register: firstRegister, Data: value},
+	}
 }
 
 // compileState matches any of a list of connection tracking states.

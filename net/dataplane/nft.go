@@ -168,7 +168,7 @@ func describeSet(table *nftables.Table, s vpc.Set, id uint32) (*nftables.Set, er
 	}
 	set := &nftables.Set{Table: table, Name: s.Name, ID: id, KeyType: types[0], IsMap: s.Maps(), Interval: s.Ranges, DataType: valueType(s)}
 	set.KeyByteOrder = binaryutil.BigEndian // only for display by `nft list`, like the other one
-	if types[0] == nftables.TypeIFName {
+	if types[0] == nftables.TypeIFName || types[0] == nftables.TypeMark {
 		set.KeyByteOrder = binaryutil.NativeEndian
 	}
 	if len(types) > 1 {

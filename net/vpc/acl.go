@@ -62,7 +62,7 @@ func (r *Ruleset) addACLs(s Space, x *network, f family) {
 		}
 		r.Sets = append(r.Sets, links)
 		r.Chains = append(append(r.Chains, chains...), Chain{
-			Name: f.prefix + b.name, Hook: "forward", Priority: b.priority, Rules: []Rule{when(Lookup, in(f.prefix+b.name, b.link))},
+			Name: f.prefix + b.name, Hook: "forward", Priority: b.priority, Rules: append(x.passFronted(f), when(Lookup, in(f.prefix+b.name, b.link))),
 		})
 	}
 }

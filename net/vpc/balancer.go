@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hive/fsm"
@@ -14,19 +13,12 @@ import (
 // The interfaces of load balancers are on every node, like those of endpoints. What a guest sends to a listener gets the address and port of a target
 // in the guest's own namespace, and goes there as if the guest had addressed it. So the target sees the guest's address, the security groups of both
 // judge the connection, and no node is in between. Connection tracking has the answers come from the load balancer.
-
 //
 // Connections from outside of the VPC arrive at one node, which answers for the public address. Where the target is on another node, they get the load
 // balancer's private address there, so that the answers come back the same way.
-
-const (
-	targetMap  = "targets" // from listeners and numbers to addresses and ports of targets
-	stickyMap  = "sticky"  // the same for listeners whose clients keep their target
-	enteredMap = "entered" // from targets of connections from outside to the private address of their load balancer
-)
-
-// shares is how many numbers the targets of a listener divide among them. With more targets than that, some get no connections.
-const shares = 256
+//
+// A proxied listener hides its clients: its connections always get the private address. Only one node can choose the ports for that address, so they
+// all pass the node of the interface.
 
 // listener is a port at one of a load balancer's addresses.
 type listener struct {
@@ -35,6 +27,7 @@ type listener struct {
 	port     uint16
 	targets  []netip.AddrPort // in order
 	sticky   bool             // the client's address chooses the target
+	proxied  bool             // targets see the listener's address in the place of the client's
 }
 
 // gate is an interface of a load balancer, and the node that has it.
@@ -69,9 +62,40 @@ func (x *network) readGates(v *fsm.View, underlay map[fsm.NodeID]Underlay) (out 
 	return out
 }
 
-// hasGate tells whether this node answers for a public address of the VPC's load balancers.
+// hasGate tells whether this node answers for a public address of the VPC's load balancers, or for a proxied listener.
 func (x *network) hasGate() bool {
-	return slices.ContainsFunc(x.gates, func(g gate) bool { return g.node == x.node && len(g.public) > 0 })
+	return slices.ContainsFunc(x.gates, func(g gate) bool { return g.node == x.node && len(g.public) > 0 }) ||
+		slices.ContainsFunc(x.listeners, func(l listener) bool { return l.proxied && x.isGate(l.address) })
+}
+
+func proxied(g fsm.TargetGroup) bool {
+	return fsm.AttributeOf(g.Attributes, fsm.PreserveClientIP) == "false"
+}
+
+// addProxying adds the VPCs in which this node may have the interface of a proxied listener.
+func (f facts) addProxying(v *fsm.View) {
+	seen := map[fsm.VPCID]bool{}
+	for _, g := range fsm.TargetGroups.Scan(v, "") {
+		if !proxied(g) || seen[g.VPC] || f.vpcs[g.VPC] != nil {
+			continue
+		}
+		seen[g.VPC] = true
+		for _, n := range fsm.Interfaces.By(v, fsm.ByVPC, string(g.VPC)) {
+			if strings.HasPrefix(n.Manager, "elb-") && gateNode(v, n, f.underlay) == f.node {
+				f.add(v, g.VPC)
+				break
+			}
+		}
+	}
+}
+
+// addressesOf returns the addresses at which a listener takes connections: the private one, and then the public ones.
+func (x *network) addressesOf(l listener) []netip.Addr {
+	at := []netip.Addr{l.address}
+	if i := slices.IndexFunc(x.gates, func(g gate) bool { return g.private == l.address }); i >= 0 {
+		at = append(at, x.gates[i].public...)
+	}
+	return at
 }
 
 // isGate tells whether this node has the interface with an address.
@@ -119,7 +143,8 @@ func (x *network) readBalancers(v *fsm.View) {
 				if cmp.Or(fsm.AttributeOf(group.Attributes, fsm.CrossZone), fsm.AttributeOf(b.Attributes, fsm.CrossZone)) == "true" {
 					zone = ""
 				}
-				one := listener{address: address, port: l.Port, targets: x.targetsOf(v, group, zone, at), sticky: fsm.AttributeOf(group.Attributes, fsm.Stickiness) == "true"}
+				one := listener{address: address, port: l.Port, targets: x.targetsOf(v, group, zone, at)}
+				one.sticky, one.proxied = fsm.AttributeOf(group.Attributes, fsm.Stickiness) == "true", proxied(group)
 				for _, one.protocol = range transports[l.Protocol] {
 					x.listeners = append(x.listeners, one)
 				}
@@ -192,47 +217,6 @@ func (x *network) targetPort(v *fsm.View, t fsm.Target, at map[netip.Addr]int) (
 		address = p.address
 	}
 	return p, address, true
-}
-
-// addListeners adds the map that spreads connections over targets, and the one that has targets on other nodes answer to this one.
-func (r *Ruleset) addListeners(x *network) {
-	targets := Set{Name: targetMap, Key: []Field{Destination, Protocol, DestPort, Share}, Targets: true}
-	sticky := Set{Name: stickyMap, Key: []Field{Destination, Protocol, DestPort, SourceShare}, Targets: true}
-	entered := Set{Name: enteredMap, Key: []Field{Destination, Protocol, DestPort}, Addresses: true}
-	behind := map[string]bool{}
-	for _, l := range x.listeners {
-		at := []netip.Addr{l.address}
-		if i := slices.IndexFunc(x.gates, func(g gate) bool { return g.private == l.address }); i >= 0 {
-			at = append(at, x.gates[i].public...)
-		}
-		port, into := strconv.Itoa(int(l.port)), &targets
-		if l.sticky {
-			into = &sticky
-		}
-		for _, a := range at {
-			for i := range min(shares, shares*len(l.targets)) {
-				into.Elements = append(into.Elements, Element{
-					Key: []string{a.String(), l.protocol, port, strconv.Itoa(i)}, Address: l.targets[i%len(l.targets)].String(),
-				})
-			}
-		}
-		for _, to := range l.targets {
-			key := []string{to.Addr().String(), l.protocol, strconv.Itoa(int(to.Port()))}
-			if text := strings.Join(key, " "); len(at) > 1 && x.isGate(l.address) && !behind[text] {
-				behind[text] = true
-				entered.Elements = append(entered.Elements, Element{Key: key, Address: l.address.String()})
-			}
-		}
-	}
-	r.Sets = append(r.Sets, targets, entered)
-	if x.sticks() {
-		r.Sets = append(r.Sets, sticky)
-	}
-}
-
-// sticks tells whether the clients of any listener keep their target.
-func (x *network) sticks() bool {
-	return slices.ContainsFunc(x.listeners, func(l listener) bool { return l.sticky })
 }
 
 // readBalanced lists the links of the guests on this node that listeners send to. Their answers have to pass the namespace.

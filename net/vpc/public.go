@@ -122,8 +122,7 @@ func leavingChain(s Space, x *network) Chain {
 	if s.inspects() { // they get their public address afterwards
 		own = []Rule{when(Accept, is(OutLink, outsideLink), in(inspectedMap, Source))}
 	}
-	own = append(own, when(ToSource, is(InLink, outsideLink), is(OutLink, tunnelLink), in(enteredMap, Destination, Protocol, DestPort)))
-	c.Rules = slices.Concat(own, x.keepSource(), x.natRules(), []Rule{when(ToSource, is(OutLink, outsideLink), in(privateMap, Source))}, c.Rules)
+	c.Rules = slices.Concat(own, x.enteredRules(), x.keepSource(), x.natRules(), []Rule{when(ToSource, is(OutLink, outsideLink), in(privateMap, Source))}, c.Rules)
 	return c
 }
 

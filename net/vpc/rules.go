@@ -38,6 +38,8 @@ const (
 	ICMPCode       Field = "icmp code"
 	SixICMPType    Field = "icmpv6 type"
 	SixICMPCode    Field = "icmpv6 code"
+	// Mark is that of the packet's connection.
+	Mark Field = "ct mark"
 	// InnerDestination is that of the packet that an ICMP error is about.
 	InnerDestination Field = "icmp inner daddr"
 	// Draw is a random number, which spreads connections over several addresses.
@@ -88,7 +90,7 @@ type Rule struct {
 }
 
 // Match holds if the set contains the values of the fields. Without a set, it holds if the single field has the
-// value.
+// value. A number can have a mask: "4&6".
 type Match struct {
 	Fields []Field
 	Set    string
@@ -116,6 +118,8 @@ const (
 	WriteSource           Verdict = "write saddr"
 	WriteInnerDestination Verdict = "write inner daddr"
 	WriteInnerSource      Verdict = "write inner saddr"
+	// SetMark, followed by a number, marks the packet's connection. The next rule comes after it.
+	SetMark Verdict = "mark"
 	// Count counts the packet in the set of the last match, and returns from the chain.
 	Count Verdict = "count"
 	// AcceptFew accepts one packet a second, and a few more at first, for each element of the set of the last match.
@@ -173,7 +177,7 @@ func rules(s Space, x *network) []Ruleset {
 	r.addEndpoints(x, four)
 	r.addListeners(x)
 	r.addIngress(s, x)
-	r.Chains = append(r.Chains, guardChain(x, passingRules), inputChain(), egressChain(four), forwardChain(s, x, four), publicChain(s, x), leavingChain(s, x))
+	r.Chains = append(r.Chains, guardChain(x, passingRules), inputChain(), egressChain(x, four), forwardChain(s, x, four), publicChain(s, x), leavingChain(s, x))
 	r.addSix(s, x)
 	out := []Ruleset{arpRules(guests), r}
 	for _, r := range out {
@@ -240,15 +244,14 @@ func inputChain() Chain {
 // egressChain judges what guests on this node send. What it accepts goes on to forwardChain, which has the later priority. Where routes lead
 // to a guest that passes packets on, a node can see one direction of a connection alone. Then connection tracking calls its packets invalid,
 // and the rules judge each of them.
-func egressChain(f family) Chain {
-	return Chain{Name: f.prefix + "egress", Hook: "forward", Priority: -10, Drop: true, Rules: []Rule{
+func egressChain(x *network, f family) Chain {
+	return Chain{Name: f.prefix + "egress", Hook: "forward", Priority: -10, Drop: true, Rules: slices.Concat([]Rule{
 		when(Accept, is(CTState, "established,related")),
 		when(Drop, is(CTState, "invalid"), is(OutLink, outsideLink)), // its address would not be translated
 		when(Accept, is(InLink, tunnelLinks)),
 		when(Accept, is(InLink, outsideLink)),
 		when(Accept, is(InLink, peerLinks+"*")),
-		when(Lookup, in(f.prefix+egressMap, InLink)),
-	}}
+	}, x.passFronted(f), []Rule{when(Lookup, in(f.prefix+egressMap, InLink))})}
 }
 
 // forwardChain judges what guests on this node receive.
@@ -266,7 +269,7 @@ func forwardChain(s Space, x *network, f family) Chain {
 	return Chain{Name: f.prefix + "forward", Hook: "forward", Drop: true, Rules: slices.Concat([]Rule{
 		when(Accept, is(CTState, "established,related")),
 		when(Drop, is(CTState, "invalid"), is(OutLink, outsideLink)), // its address would not be translated
-	}, passages, []Rule{
+	}, passages, x.passFronted(f, is(OutLink, guestTaps)), x.passFronted(f, is(OutLink, tunnelLink)), []Rule{
 		when(Drop, is(InLink, tunnelLinks), is(OutLink, tunnelLink)),
 		when(Accept, is(OutLink, tunnelLink)),
 		when(Accept, is(OutLink, peerLinks+"*")), // the namespace behind it decides

@@ -28,7 +28,7 @@ func (r *Ruleset) addSix(s Space, x *network) {
 	r.addSixGuard(s, x)
 	r.addEndpoints(x, six)
 	r.addReading(s, x)
-	r.Chains = append(r.Chains, sixInputChain(), egressChain(six), forwardChain(s, x, six))
+	r.Chains = append(r.Chains, sixInputChain(), egressChain(x, six), forwardChain(s, x, six))
 	for i, c := range r.Chains {
 		if c.Hook == "" || c.NAT {
 			continue

@@ -132,6 +132,7 @@ func (f firewall) follow(c Chain, p packet) (ruling, bool) {
 			}
 		case "goto":
 			return f.follow(f.chains[to], p)
+		case string(SetMark): // traces do not follow load balancers, whose rules alone read marks
 		case string(Count):
 			return ruling{}, false
 		default:

@@ -243,6 +243,7 @@ func read(v *fsm.View, node fsm.NodeID, underlay map[fsm.NodeID]Underlay, kept m
 			f.add(v, n.VPC)
 		}
 	}
+	f.addProxying(v)
 	for _, x := range maps.Clone(f.vpcs) {
 		f.readPeers(v, x)
 		for _, c := range x.peerings {
