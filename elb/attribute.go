@@ -50,12 +50,13 @@ func balancerAttributes(x *fsm.LoadBalancer) []attribute {
 	}
 }
 
-// groupAttributes returns the attributes of the target groups of network load balancers. Source: "TargetGroupAttribute", as above. The nodes leave
-// connections alone once these have a target, so the attributes that would end them are off, also where AWS has them on.
+// groupAttributes returns the attributes of the target groups of network load balancers. Source: "TargetGroupAttribute", as above. Records keep
+// only what differs from the defaults, so a new default would change existing groups. That is why connections are never ended and the client's address
+// is always preserved unless the owner says otherwise, also where AWS has other defaults.
 func groupAttributes(x *fsm.TargetGroup) []attribute {
 	const health = "target_group_health."
 	return []attribute{
-		{key: "deregistration_delay.connection_termination.enabled", usual: no},
+		{key: fsm.EndDeregistered, usual: no, words: yesOrNo},
 		{key: deregistrationTime, usual: "300", most: 3600},
 		{key: fsm.CrossZone, usual: "use_load_balancer_configuration", words: []string{yes, no, "use_load_balancer_configuration"}},
 		{key: fsm.PreserveClientIP, usual: yes, words: yesOrNo, refuses: func(value string) error {
@@ -76,7 +77,7 @@ func groupAttributes(x *fsm.TargetGroup) []attribute {
 		{key: health + "dns_failover.minimum_healthy_targets.percentage", usual: "off"},
 		{key: health + "unhealthy_state_routing.minimum_healthy_targets.count", usual: "1"},
 		{key: health + "unhealthy_state_routing.minimum_healthy_targets.percentage", usual: "off"},
-		{key: "target_health_state.unhealthy.connection_termination.enabled", usual: no},
+		{key: fsm.EndUnhealthy, usual: no, words: yesOrNo},
 		{key: "target_health_state.unhealthy.draining_interval_seconds", usual: "0"},
 	}
 }

@@ -98,7 +98,7 @@ func TestAttributesHaveAWSDefaults(t *testing.T) {
 	}
 	for _, x := range [][3]string{
 		{"deregistration_delay.timeout_seconds", "3600", ""}, {"deregistration_delay.timeout_seconds", "3601", "ValidationError"}, {fsm.Stickiness, "true", ""},
-		{"stickiness.type", "lb_cookie", "InvalidConfigurationRequest"},
+		{"stickiness.type", "lb_cookie", "InvalidConfigurationRequest"}, {fsm.EndDeregistered, "true", ""}, {fsm.EndUnhealthy, "true", ""}, {fsm.EndUnhealthy, "yes", "ValidationError"},
 		{"preserve_client_ip.enabled", "true", ""}, {"preserve_client_ip.enabled", "false", ""}, {"proxy_protocol_v2.enabled", "true", "InvalidConfigurationRequest"},
 		{"slow_start.duration_seconds", "30", "ValidationError"}, {fsm.CrossZone, "true", ""}, {fsm.CrossZone, "maybe", "ValidationError"}, {fsm.CrossZone, "use_load_balancer_configuration", ""},
 	} {

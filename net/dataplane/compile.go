@@ -53,6 +53,8 @@ var fields = map[vpc.Field]field{
 	vpc.Share:            {set: nftables.TypeMark, load: numbers(256), parse: number},
 	vpc.SourceShare:      {set: nftables.TypeMark, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseNetworkHeader, 12, 4), then: hash(256), parse: number},
 	vpc.Mark:             {set: nftables.TypeMark, load: tracked(expr.CtKeyMARK), parse: number},
+	vpc.CTDirection:      {set: nftables.TypeCTDir, load: tracked(expr.CtKeyDIRECTION), parse: byteValue},
+	vpc.TCPFlags:         {set: nftables.TypeTCPFlag, load: payload(expr.PayloadBaseTransportHeader, 13, 1), parse: byteValue},
 	vpc.SixICMPType:      {set: nftables.TypeICMP6Type, load: payload(expr.PayloadBaseTransportHeader, 0, 1), parse: byteValue},
 	vpc.SixICMPCode:      {set: nftables.TypeICMPV6Code, load: payload(expr.PayloadBaseTransportHeader, 1, 1), parse: byteValue},
 	vpc.InnerDestination: {set: nftables.TypeIPAddr, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseTransportHeader, innerHeader+16, 4), parse: addressBytes},
@@ -169,6 +171,8 @@ func compile(r vpc.Rule, sets map[string]*nftables.Set) ([]expr.Any, error) {
 		return out, nil
 	case vpc.Masquerade:
 		return append(out, &expr.Masq{}), nil
+	case vpc.Reset:
+		return append(out, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST}), nil
 	case vpc.Count:
 		return updating(out, &expr.Counter{}, expr.VerdictReturn)
 	case vpc.AcceptFew:

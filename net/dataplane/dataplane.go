@@ -224,7 +224,9 @@ func (d *Dataplane) reconcile(look bool) error {
 			errs = append(errs, d.remove(s))
 			delete(d.spaces, id)
 			d.cfg.Log.Info("a VPC is not on this node any more", "vpc", id, "namespace", s.name)
+			continue
 		}
+		errs = append(errs, s.endConnections())
 	}
 	errs = append(errs, d.removeStrays(names))
 	unopened, err := d.bridge.connect(want.Spaces, look)

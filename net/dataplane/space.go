@@ -43,9 +43,10 @@ type space struct {
 
 	arrivals *arrivals
 
-	uplink string    // the host's end of the link to the host; "" without one
-	group  uint32    // of that end; see lease
-	want   vpc.Space // the last applied state
+	uplink string       // the host's end of the link to the host; "" without one
+	group  uint32       // of that end; see lease
+	want   vpc.Space    // the last applied state
+	ended  []vpc.Ending // that were last carried out
 
 	servers, sixServers running
 	six                 *dhcp6.Server       // while sixServers run

@@ -28,6 +28,7 @@ type listener struct {
 	targets  []netip.AddrPort // in order
 	sticky   bool             // the client's address chooses the target
 	proxied  bool             // targets see the listener's address in the place of the client's
+	doomed   *Doomed          // nil: connections outlive their target's registration and health
 }
 
 // gate is an interface of a load balancer, and the node that has it.
@@ -145,6 +146,7 @@ func (x *network) readBalancers(v *fsm.View) {
 				}
 				one := listener{address: address, port: l.Port, targets: x.targetsOf(v, group, zone, at)}
 				one.sticky, one.proxied = fsm.AttributeOf(group.Attributes, fsm.Stickiness) == "true", proxied(group)
+				one.doomed = x.doomedOf(v, group, one.targets, at)
 				for _, one.protocol = range transports[l.Protocol] {
 					x.listeners = append(x.listeners, one)
 				}

@@ -25,9 +25,10 @@ const shares = 256
 
 // The mark of a connection:
 //
-//	bit 31  30       29       28 … 0
-//	    0   fronted  proxied  the end of the private address of the load balancer's interface
+//	bit 31     30       29       28 … 0
+//	    ended  fronted  proxied  the end of the private address of the load balancer's interface
 const (
+	EndedMark     = 1 << 31 // see Ending
 	frontedMark   = 1 << 30
 	proxiedMark   = 1 << 29
 	interfaceBits = 1<<29 - 1
@@ -120,6 +121,7 @@ func (r *Ruleset) addMarks(x *network) {
 	}
 	r.Sets = append(r.Sets, listeners, entered)
 	r.Chains = append(r.Chains, Chain{Name: "listen", Hook: "prerouting", Priority: -140, Rules: []Rule{
+		when(Accept, marked(EndedMark)), // a connection that was never answered is still new
 		when(Lookup, is(CTState, "new"), in(listenerMap, Destination, Protocol, DestPort)),
 	}})
 }

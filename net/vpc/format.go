@@ -81,6 +81,9 @@ func (s Space) write(b *strings.Builder) {
 	for _, r := range s.Rules {
 		b.WriteString(r.String())
 	}
+	for _, e := range s.Endings {
+		fmt.Fprintf(b, "ending %s %s strangers %t registered %v unhealthy %v\n", e.Protocol, e.Listener, e.Strangers, e.Registered, e.Unhealthy)
+	}
 	for _, l := range s.Watched {
 		fmt.Fprintf(b, "watched %s\n", l)
 	}

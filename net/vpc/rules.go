@@ -33,7 +33,9 @@ const (
 	NoPorts        Field = "0"               // in the place of Ports
 	ARPMAC         Field = "arp saddr ether" // of the sender of a request or an answer
 	ARPAddress     Field = "arp saddr ip"
-	CTState        Field = "ct state" // "established,related"
+	CTState        Field = "ct state"     // "established,related"
+	CTDirection    Field = "ct direction" // "0": from the end that has opened the connection
+	TCPFlags       Field = "tcp flags"
 	ICMPType       Field = "icmp type"
 	ICMPCode       Field = "icmp code"
 	SixICMPType    Field = "icmpv6 type"
@@ -118,6 +120,8 @@ const (
 	WriteSource           Verdict = "write saddr"
 	WriteInnerDestination Verdict = "write inner daddr"
 	WriteInnerSource      Verdict = "write inner saddr"
+	// Reset drops a TCP packet and answers it with a reset.
+	Reset Verdict = "reject with tcp reset"
 	// SetMark, followed by a number, marks the packet's connection. The next rule comes after it.
 	SetMark Verdict = "mark"
 	// Count counts the packet in the set of the last match, and returns from the chain.
@@ -176,6 +180,7 @@ func rules(s Space, x *network) []Ruleset {
 	r.addPeerings(s, x)
 	r.addEndpoints(x, four)
 	r.addListeners(x)
+	r.addEnded(s)
 	r.addIngress(s, x)
 	r.Chains = append(r.Chains, guardChain(x, passingRules), inputChain(), egressChain(x, four), forwardChain(s, x, four), publicChain(s, x), leavingChain(s, x))
 	r.addSix(s, x)

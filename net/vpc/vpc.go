@@ -53,7 +53,8 @@ type Space struct {
 	Rules      []Ruleset
 	Watched    []string // links of guests whose traffic is recorded; see FlowRules
 	Balanced   []string // links of guests that are targets of load balancers
-	Six        *Six     // nil: the VPC has IPv4 alone
+	Endings    []Ending
+	Six        *Six // nil: the VPC has IPv4 alone
 }
 
 // Tap is the port of one interface of a guest.
@@ -375,6 +376,7 @@ func (x *network) space(node fsm.NodeID, f facts, underlay map[fsm.NodeID]Underl
 	s.addTables(x, node, underlay)
 	s.readWatched(f.logs, x)
 	s.readBalanced(x)
+	s.addEndings(x)
 	if x.exits, x.sixExits = nil, nil; x.here(node) || x.hasNAT() || x.hasGate() {
 		x.exits, x.sixExits = x.exitsHere(), x.sixExitsHere()
 	}
