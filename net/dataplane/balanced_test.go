@@ -231,3 +231,52 @@ func TestAClientOfAStickyGroupKeepsItsTarget(t *testing.T) {
 		t.Errorf("without stickiness: %q", got)
 	}
 }
+
+func TestTheSecurityGroupsOfALoadBalancerJudgeItsConnections(t *testing.T) {
+	const in, out, anywhere = false, true, "0.0.0.0/0"
+	b := newBalanced(t)
+	b.guard()
+	b.Decide(func(d *fsm.Draft) {
+		n, _ := fsm.Interfaces.Read(d, "eni-elb")
+		n.Groups = []fsm.SecurityGroupID{balancerGroup}
+		fsm.Interfaces.Save(d, n.ID, n)
+	})
+	everybody := append(slices.Clone(b.clients), b.internet)
+	b.allow(clientGroup, out, 80, string(balancerGroup))
+	b.allow(balancerGroup, in, 80, anywhere)
+	b.allow(balancerGroup, out, 7, string(targetGroup))
+	b.allow(targetGroup, in, 7, string(balancerGroup))
+	b.seenAs("", b.clients...)
+	if got := b.answers(b.internet, "tcp4"); len(got) != 2 {
+		t.Errorf("the internet gets the answers %q", got)
+	}
+	if text, err := b.nodes[0].in(b.group.VPC, "nft list ruleset"); err != nil {
+		t.Errorf("operators cannot read the rules: %v\n%s", err, text)
+	}
+	b.set(fsm.PreserveClientIP, "false")
+	b.seenAs(balancerPrivate, everybody...)
+	b.set(fsm.PreserveClientIP, "true")
+
+	b.allow(balancerGroup, in, 80, string(clientGroup))
+	b.seenAs("", b.clients...)
+	b.shut("the load balancer permits only its VPC's clients", b.door, b.internet)
+	b.allow(balancerGroup, in, 80, "203.0.113.0/24")
+	b.shut("the load balancer permits only the internet", b.door, b.clients...)
+	b.shut("the load balancer permits only the internet", func(*guest) string { return balancerPublic + ":80" }, b.clients...)
+	b.allow(balancerGroup, in, 80, anywhere)
+
+	b.allow(balancerGroup, out, 8, anywhere)
+	b.shut("the load balancer may not send to the targets' port", b.door, everybody...)
+	b.allow(balancerGroup, out, 7, anywhere)
+	b.allow(targetGroup, in, 8, string(balancerGroup))
+	b.shut("the targets permit another port", b.door, everybody...)
+	b.allow(targetGroup, in, 7, string(balancerGroup))
+
+	b.allow(clientGroup, out, 7, anywhere)
+	for _, from := range b.clients { // their packets get the value by which nodes vouch
+		from.do("nft add table ip t ; add chain ip t c { type filter hook output priority 0 ; } ; add rule ip t c ip dscp set 3")
+	}
+	for _, to := range b.targets {
+		b.shut("the targets permit only the load balancer", func(*guest) string { return to.Address + ":7" }, b.clients...)
+	}
+}

@@ -55,6 +55,7 @@ var fields = map[vpc.Field]field{
 	vpc.Mark:             {set: nftables.TypeMark, load: tracked(expr.CtKeyMARK), parse: number},
 	vpc.CTDirection:      {set: nftables.TypeCTDir, load: tracked(expr.CtKeyDIRECTION), parse: byteValue},
 	vpc.TCPFlags:         {set: nftables.TypeTCPFlag, load: payload(expr.PayloadBaseTransportHeader, 13, 1), parse: byteValue},
+	vpc.TypeOfService:    {set: nftables.TypeInetProto, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseNetworkHeader, 1, 1), parse: byteValue},
 	vpc.SixICMPType:      {set: nftables.TypeICMP6Type, load: payload(expr.PayloadBaseTransportHeader, 0, 1), parse: byteValue},
 	vpc.SixICMPCode:      {set: nftables.TypeICMPV6Code, load: payload(expr.PayloadBaseTransportHeader, 1, 1), parse: byteValue},
 	vpc.InnerDestination: {set: nftables.TypeIPAddr, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseTransportHeader, innerHeader+16, 4), parse: addressBytes},
@@ -188,12 +189,25 @@ func compile(r vpc.Rule, sets map[string]*nftables.Set) ([]expr.Any, error) {
 		write.OperationType, write.SourceRegister, write.Len, write.CsumType = expr.PayloadWrite, firstRegister, 4, expr.CsumTypeInet
 		return append(out, &write), nil
 	}
-	if word, value, _ := strings.Cut(string(r.Verdict), " "); word == string(vpc.SetMark) {
+	switch word, value, _ := strings.Cut(string(r.Verdict), " "); vpc.Verdict(word) {
+	case vpc.SetDSCP:
+		dscp, err := byteValue(value)
+		return append(out, setDSCP(dscp[0])...), err
+	case vpc.SetMark:
 		mark, err := number(value)
 		return append(out, &expr.Immediate{Register: firstRegister, Data: mark}, &expr.Ct{Key: expr.CtKeyMARK, Register: firstRegister, SourceRegister: true}), err
 	}
 	v, err := verdict(r.Verdict)
 	return append(out, v), err
+}
+
+// setDSCP changes six bits of an IPv4 header. It writes the header's first two bytes, because the checksum adds up such pairs.
+func setDSCP(dscp byte) []expr.Any {
+	return []expr.Any{
+		payload(expr.PayloadBaseNetworkHeader, 0, 2)(firstRegister),
+		&expr.Bitwise{SourceRegister: firstRegister, DestRegister: firstRegister, Len: 2, Mask: []byte{0xff, 0x03}, Xor: []byte{0, dscp << 2}},
+		&expr.Payload{OperationType: expr.PayloadWrite, SourceRegister: firstRegister, Base: expr.PayloadBaseNetworkHeader, Len: 2, CsumType: expr.CsumTypeInet, CsumOffset: 10},
+	}
 }
 
 // innerHeader is where the packet begins that an ICMP error is about.

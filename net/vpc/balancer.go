@@ -22,6 +22,8 @@ import (
 
 // listener is a port at one of a load balancer's addresses.
 type listener struct {
+	nic      fsm.InterfaceID
+	groups   []fsm.SecurityGroupID // of the interface
 	address  netip.Addr
 	protocol string // "tcp", "udp"
 	port     uint16
@@ -144,7 +146,7 @@ func (x *network) readBalancers(v *fsm.View) {
 				if cmp.Or(fsm.AttributeOf(group.Attributes, fsm.CrossZone), fsm.AttributeOf(b.Attributes, fsm.CrossZone)) == "true" {
 					zone = ""
 				}
-				one := listener{address: address, port: l.Port, targets: x.targetsOf(v, group, zone, at)}
+				one := listener{nic: n.ID, groups: n.Groups, address: address, port: l.Port, targets: x.targetsOf(v, group, zone, at)}
 				one.sticky, one.proxied = fsm.AttributeOf(group.Attributes, fsm.Stickiness) == "true", proxied(group)
 				one.doomed = x.doomedOf(v, group, one.targets, at)
 				for _, one.protocol = range transports[l.Protocol] {

@@ -38,7 +38,7 @@ const (
 func marked(bit uint32) Match { return is(Mark, fmt.Sprintf("%d&%d", bit, bit)) }
 
 // fronted tells whether clients and targets are judged as if the load balancer were an instance between them.
-func (l listener) fronted() bool { return l.proxied }
+func (l listener) fronted() bool { return l.proxied || len(l.groups) > 0 }
 
 // mark returns the mark of the listener's connections.
 func (l listener) mark() string {
@@ -99,6 +99,9 @@ func (r *Ruleset) addListeners(x *network) {
 	if x.fronts() {
 		r.addFronted(x)
 	}
+	if x.guards() {
+		r.addGuards(x)
+	}
 }
 
 // addMarks adds the chains that mark new connections, and the map from the marks to the address that a connection can get on this node.
@@ -115,6 +118,9 @@ func (r *Ruleset) addMarks(x *network) {
 			continue
 		}
 		known[c.Name] = true
+		if len(l.groups) > 0 { // the chain "endpoint" has judged only what is for the private address
+			c.Rules = append(c.Rules, when(Verdict("goto at-"+string(l.nic))))
+		}
 		if r.Chains = append(r.Chains, c); x.isGate(l.address) {
 			entered.Elements = append(entered.Elements, Element{Key: []string{l.mark()}, Address: l.address.String()})
 		}
@@ -162,6 +168,9 @@ func (r *Ruleset) addFronted(x *network) {
 		}
 		guests := Chain{Name: "guests-" + side.groups, Rules: []Rule{when(Lookup, in(side.groups, side.link))}}
 		judge := Chain{Name: "fronted-" + side.groups, Hook: side.hook, Priority: side.priority + 10, Rules: []Rule{when(Accept, is(CTState, "established,related"))}}
+		if side.link == OutLink && x.guards() {
+			judge.Rules = append(judge.Rules, when(Accept, isVouched()))
+		}
 		judge.Rules = append(judge.Rules, when(Verdict("jump "+guests.Name), fronted, is(side.link, guestTaps)), when(Drop, fronted, is(side.link, guestTaps)))
 		r.Chains = append(r.Chains, guests, judge)
 	}

@@ -35,6 +35,7 @@ const (
 	ARPAddress     Field = "arp saddr ip"
 	CTState        Field = "ct state"     // "established,related"
 	CTDirection    Field = "ct direction" // "0": from the end that has opened the connection
+	TypeOfService  Field = "ip tos"       // DSCP, and two bits for ECN
 	TCPFlags       Field = "tcp flags"
 	ICMPType       Field = "icmp type"
 	ICMPCode       Field = "icmp code"
@@ -124,6 +125,8 @@ const (
 	Reset Verdict = "reject with tcp reset"
 	// SetMark, followed by a number, marks the packet's connection. The next rule comes after it.
 	SetMark Verdict = "mark"
+	// SetDSCP is like it, and writes the number into an IPv4 packet.
+	SetDSCP Verdict = "dscp"
 	// Count counts the packet in the set of the last match, and returns from the chain.
 	Count Verdict = "count"
 	// AcceptFew accepts one packet a second, and a few more at first, for each element of the set of the last match.
@@ -278,5 +281,5 @@ func forwardChain(s Space, x *network, f family) Chain {
 		when(Drop, is(InLink, tunnelLinks), is(OutLink, tunnelLink)),
 		when(Accept, is(OutLink, tunnelLink)),
 		when(Accept, is(OutLink, peerLinks+"*")), // the namespace behind it decides
-	}, outsideRules(x, f), []Rule{when(Lookup, in(f.prefix+ingressMap, OutLink))})}
+	}, outsideRules(x, f), x.passVouched(f), []Rule{when(Lookup, in(f.prefix+ingressMap, OutLink))})}
 }

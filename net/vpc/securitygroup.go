@@ -67,6 +67,9 @@ func (r *Ruleset) addSecurityGroups(s Space, x *network, f family) {
 			r.Sets = append(r.Sets, s)
 		}
 	}
+	if f == four && x.guards() {
+		r.Sets = append(r.Sets, x.vouchedSets()...)
+	}
 	members := x.members(f)
 	for _, g := range used {
 		for _, rule := range x.rules[g] {
@@ -152,7 +155,7 @@ func byGroup(ports []*port) map[fsm.SecurityGroupID][]*port {
 	return out
 }
 
-// members returns a function for the set of a security group's addresses on all nodes.
+// members returns a function for the set of a security group's addresses on all nodes: those of instances and of load balancers.
 func (x *network) members(f family) func(fsm.SecurityGroupID) Set {
 	if f == six {
 		return x.sixMembers()
@@ -163,6 +166,11 @@ func (x *network) members(f family) func(fsm.SecurityGroupID) Set {
 		for _, p := range ports[g] {
 			for _, a := range p.addresses() {
 				out.Elements = append(out.Elements, Element{Key: []string{a.String()}})
+			}
+		}
+		for _, e := range x.endpoints {
+			if e.balances && slices.Contains(e.groups, g) {
+				out.Elements = append(out.Elements, Element{Key: []string{e.address.String()}})
 			}
 		}
 		return out
