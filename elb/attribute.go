@@ -42,7 +42,7 @@ func balancerAttributes(x *fsm.LoadBalancer) []attribute {
 		{key: "access_logs.s3.enabled", usual: no},
 		{key: "access_logs.s3.prefix"},
 		{key: deletionProtection, usual: no, words: yesOrNo},
-		{key: "dns_record.client_routing_policy", usual: "any_availability_zone"},
+		{key: fsm.ClientRouting, usual: "any_availability_zone", words: []string{fsm.ZoneAffinity, fsm.PartialZoneAffinity, "any_availability_zone"}},
 		{key: "ipv6.deny_all_igw_traffic", usual: strconv.FormatBool(x.Internal)},
 		{key: "load_balancing.cross_zone.enabled", usual: no, words: yesOrNo},
 		{key: "secondary_ips.auto_assigned.per_subnet", usual: "0"},

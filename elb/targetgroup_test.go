@@ -113,6 +113,7 @@ func TestAttributesHaveAWSDefaults(t *testing.T) {
 
 	balancer, err := r.client.ModifyLoadBalancerAttributes(ctx, &sdk.ModifyLoadBalancerAttributesInput{LoadBalancerArn: b.LoadBalancerArn, Attributes: []types.LoadBalancerAttribute{
 		{Key: aws.String("deletion_protection.enabled"), Value: aws.String("true")}, {Key: aws.String("access_logs.s3.enabled"), Value: aws.String("false")},
+		{Key: aws.String(fsm.ClientRouting), Value: aws.String(fsm.ZoneAffinity)},
 	}})
 	if err != nil || len(balancer.Attributes) != 9 {
 		t.Errorf("%+v, %v", balancer, err)

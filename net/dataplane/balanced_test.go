@@ -280,3 +280,34 @@ func TestTheSecurityGroupsOfALoadBalancerJudgeItsConnections(t *testing.T) {
 		b.shut("the targets permit only the load balancer", func(*guest) string { return to.Address + ":7" }, b.clients...)
 	}
 }
+
+func TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo(t *testing.T) {
+	const second = "172.31.16.50"
+	b := newBalanced(t)
+	for policy, want := range map[string][2]int{"": {0, 0}, fsm.ZoneAffinity: {100, 100}, fsm.PartialZoneAffinity: {60, 99}} {
+		b.Decide(func(d *fsm.Draft) {
+			x, _ := fsm.LoadBalancers.Read(d, fsm.BalancerKey(b.group.Account, "b"))
+			x.Attributes = []fsm.Tag{{Key: fsm.ClientRouting, Value: policy}}
+			fsm.LoadBalancers.Save(d, x.Key(), x)
+			n, _ := fsm.Interfaces.Read(d, "eni-elb")
+			n.ID, n.Subnet, n.Address, n.MAC = "eni-elb2", nettest.Subnet(1, 1), second, "02:00:00:00:88:89"
+			fsm.Interfaces.Save(d, n.ID, n)
+		})
+		b.settle()
+		for from, own := range map[*guest]string{b.clients[0]: balancerPrivate, b.targets[0]: second} {
+			near := 0
+			for range 100 {
+				got, err := from.resolve("172.31.0.2", "b-0123456789abcdef.elb."+nettest.Region+".amazonaws.com.")
+				if err != nil || !slices.Contains(got, own) {
+					t.Fatalf("%q: %s gets %v, %v", policy, from.Address, got, err)
+				}
+				if len(got) == 1 {
+					near++
+				}
+			}
+			if near < want[0] || near > want[1] {
+				t.Errorf("%q: %d of 100 answers to %s have only its zone's address", policy, near, from.Address)
+			}
+		}
+	}
+}

@@ -67,7 +67,8 @@ func (s *Server) Serve(ctx context.Context, packets []net.PacketConn, streams []
 		network := w.LocalAddr().Network()
 		resp := extensionError(req)
 		if resp == nil {
-			resp = s.answer(ctx, req, network, slots)
+			client, _ := netip.ParseAddrPort(w.RemoteAddr().String()) // a client without an address is in no zone
+			resp = s.answer(context.WithValue(ctx, clientKey{}, client.Addr().Unmap()), req, network, slots)
 		}
 		addOPT(req, resp)
 		if network == "udp" {
@@ -160,7 +161,8 @@ func (s *Server) answer(ctx context.Context, req *dns.Msg, network string, slots
 	case isPublicName(zone, name):
 		answerName(resp, zone, q, name)
 	case below(name, vpc.APIDomain) || slices.ContainsFunc(zone.Services, func(s vpc.ServiceName) bool { return name == s.Name }):
-		answerAPI(resp, zone, q, name)
+		client, _ := ctx.Value(clientKey{}).(netip.Addr)
+		answerAPI(resp, zone, q, client)
 	case ok && inZone(zone, address):
 		answerReverse(resp, zone, q, address)
 	default:
@@ -168,6 +170,9 @@ func (s *Server) answer(ctx context.Context, req *dns.Msg, network string, slots
 	}
 	return resp
 }
+
+// clientKey finds the client's address in the context of a query, also of one that follows an alias.
+type clientKey struct{}
 
 // ownDomain returns the domain that a name is in of those that every VPC has, or "". A hosted zone answers for names in it only if its own
 // name is longer.
@@ -194,15 +199,16 @@ func answerServer(resp *dns.Msg, zone vpc.Zone, q dns.Question) {
 
 // answerAPI answers the names of load balancers with their addresses, and every name of the AWS API with those of the VPC's endpoint that has it, or
 // else with the API's own.
-func answerAPI(resp *dns.Msg, zone vpc.Zone, q dns.Question, name string) {
+func answerAPI(resp *dns.Msg, zone vpc.Zone, q dns.Question, client netip.Addr) {
 	resp.Authoritative = true
+	name := strings.ToLower(strings.TrimSuffix(q.Name, "."))
 	addresses, domain := zone.API, vpc.APIDomain
 	if !below(name, domain) {
 		_, domain, _ = strings.Cut(name, ".")
 	}
 	for _, s := range zone.Services {
 		if name == s.Name || strings.HasSuffix(name, "."+s.Name) {
-			addresses = s.Addresses
+			addresses = s.For(client, int(resp.Id)) // resolvers draw the id of each query
 		}
 	}
 	for _, a := range addresses {

@@ -25,6 +25,7 @@ type listener struct {
 	nic      fsm.InterfaceID
 	groups   []fsm.SecurityGroupID // of the interface
 	address  netip.Addr
+	zone     string
 	protocol string // "tcp", "udp"
 	port     uint16
 	targets  []netip.AddrPort // in order
@@ -131,7 +132,7 @@ func (x *network) readBalancers(v *fsm.View) {
 		if at == nil {
 			at = x.placesByAddress()
 		}
-		name := ServiceName{Name: strings.ToLower(b.DNSName(cluster.Region))}
+		name := ServiceName{Name: strings.ToLower(b.DNSName(cluster.Region)), Affinity: affinities[fsm.AttributeOf(b.Attributes, fsm.ClientRouting)]}
 		for _, n := range fsm.Interfaces.By(v, fsm.ByVPC, string(x.vpc.ID)) {
 			address, err := netip.ParseAddr(n.Address)
 			if n.Manager != string(b.ID) || err != nil {
@@ -140,19 +141,8 @@ func (x *network) readBalancers(v *fsm.View) {
 			name.Addresses = append(name.Addresses, address)
 			x.endpoints = append(x.endpoints, endpointPort{id: n.ID, address: address, groups: n.Groups, balances: true})
 			subnet, _ := fsm.Subnets.Get(v, n.Subnet)
-			for _, l := range b.Listeners {
-				group, _ := fsm.TargetGroups.Get(v, l.Group)
-				zone := subnet.Zone
-				if cmp.Or(fsm.AttributeOf(group.Attributes, fsm.CrossZone), fsm.AttributeOf(b.Attributes, fsm.CrossZone)) == "true" {
-					zone = ""
-				}
-				one := listener{nic: n.ID, groups: n.Groups, address: address, port: l.Port, targets: x.targetsOf(v, group, zone, at)}
-				one.sticky, one.proxied = fsm.AttributeOf(group.Attributes, fsm.Stickiness) == "true", proxied(group)
-				one.doomed = x.doomedOf(v, group, one.targets, at)
-				for _, one.protocol = range transports[l.Protocol] {
-					x.listeners = append(x.listeners, one)
-				}
-			}
+			x.readListeners(v, b, listener{nic: n.ID, groups: n.Groups, address: address, zone: subnet.Zone}, at)
+			x.addNear(v, &name, subnet.Zone, address)
 		}
 		if order.By(name.Addresses, netip.Addr.Compare); len(name.Addresses) > 0 {
 			x.services = append(x.services, name)
@@ -161,6 +151,43 @@ func (x *network) readBalancers(v *fsm.View) {
 	order.By(x.listeners, func(a, b listener) int {
 		return cmp.Or(a.address.Compare(b.address), cmp.Compare(a.protocol, b.protocol), cmp.Compare(a.port, b.port))
 	})
+}
+
+// readListeners adds the listeners of a load balancer at one of its interfaces, which one describes.
+func (x *network) readListeners(v *fsm.View, b fsm.LoadBalancer, one listener, at map[netip.Addr]int) {
+	for _, l := range b.Listeners {
+		group, _ := fsm.TargetGroups.Get(v, l.Group)
+		zone := one.zone
+		if cmp.Or(fsm.AttributeOf(group.Attributes, fsm.CrossZone), fsm.AttributeOf(b.Attributes, fsm.CrossZone)) == "true" {
+			zone = ""
+		}
+		one.port, one.targets = l.Port, x.targetsOf(v, group, zone, at)
+		one.sticky, one.proxied = fsm.AttributeOf(group.Attributes, fsm.Stickiness) == "true", proxied(group)
+		one.doomed = x.doomedOf(v, group, one.targets, at)
+		for _, one.protocol = range transports[l.Protocol] {
+			x.listeners = append(x.listeners, one)
+		}
+	}
+}
+
+// affinities has the percentage of queries that stay in their zone under each client routing policy, as in AWS.
+var affinities = map[string]int{fsm.ZoneAffinity: 100, fsm.PartialZoneAffinity: 85}
+
+// addNear has a load balancer's name prefer an address for the clients in its zone, if its policy says so.
+func (x *network) addNear(v *fsm.View, name *ServiceName, zone string, address netip.Addr) {
+	if name.Affinity == 0 {
+		return
+	}
+	if name.Near == nil {
+		name.Near = map[netip.Prefix]netip.Addr{}
+	}
+	for id, subnet := range fsm.Subnets.By(v, fsm.ByVPC, string(x.vpc.ID)) {
+		for _, f := range []family{four, six} {
+			if cidr, ok := x.subnetsOf(f)[id]; ok && subnet.Zone == zone {
+				name.Near[cidr] = address
+			}
+		}
+	}
 }
 
 func (x *network) placesByAddress() map[netip.Addr]int {

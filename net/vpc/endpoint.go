@@ -17,6 +17,19 @@ const endpointMap = "endpoints" // from the addresses of endpoints to that of th
 type ServiceName struct {
 	Name      string
 	Addresses []netip.Addr
+	// Affinity is the percentage of queries that get only the address in the client's zone, if Near has one.
+	Affinity int
+	Near     map[netip.Prefix]netip.Addr // by the ranges of subnets
+}
+
+// For returns the addresses for a client. draw is a random number.
+func (s ServiceName) For(client netip.Addr, draw int) []netip.Addr {
+	for subnet, a := range s.Near {
+		if draw%100 < s.Affinity && subnet.Contains(client) {
+			return []netip.Addr{a}
+		}
+	}
+	return s.Addresses
 }
 
 // endpointPort is an interface of an endpoint.
@@ -61,9 +74,9 @@ func (x *network) readEndpoints(v *fsm.View) {
 			continue
 		}
 		order.By(addresses, netip.Addr.Compare)
-		x.services = append(x.services, ServiceName{e.OwnName(), addresses})
+		x.services = append(x.services, ServiceName{Name: e.OwnName(), Addresses: addresses})
 		if e.Names {
-			x.services = append(x.services, ServiceName{e.ServiceName(), addresses})
+			x.services = append(x.services, ServiceName{Name: e.ServiceName(), Addresses: addresses})
 		}
 	}
 	order.By(x.endpoints, func(a, b endpointPort) int {

@@ -77,6 +77,9 @@ func (s Space) write(b *strings.Builder) {
 	}
 	for _, n := range s.Zone.Services {
 		fmt.Fprintf(b, "service %s %v\n", n.Name, n.Addresses)
+		if n.Affinity > 0 {
+			fmt.Fprintf(b, "service %s affinity %d %v\n", n.Name, n.Affinity, n.Near)
+		}
 	}
 	for _, r := range s.Rules {
 		b.WriteString(r.String())
