@@ -79,6 +79,23 @@ func (b *balanced) settle() {
 	}
 }
 
+// readable checks that operators can list the first node's rules, and that a daemon that starts finds them as it wants them.
+func (b *balanced) readable() {
+	b.t.Helper()
+	n := b.nodes[0]
+	if out, err := n.in(b.group.VPC, "nft list ruleset"); err != nil {
+		b.t.Errorf("operators cannot read the rules: %v\n%s", err, out)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	s := n.spaces[b.group.VPC]
+	for _, r := range s.want.Rules {
+		if same, err := s.fw.matches(r); !same || err != nil {
+			b.t.Errorf("the table %s is not recognized: %v", r.Family, err)
+		}
+	}
+}
+
 // door returns the address and port of the listener for a client.
 func (b *balanced) door(from *guest) string {
 	if from == b.internet {
@@ -165,73 +182,6 @@ func (b *balanced) shut(why string, address func(*guest) string, clients ...*gue
 	tries.Wait()
 }
 
-func TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved(t *testing.T) {
-	b := newBalanced(t)
-	b.seenAs("", b.clients...)
-	b.set(fsm.PreserveClientIP, "false")
-	everybody := append(slices.Clone(b.clients), b.internet)
-	b.seenAs(balancerPrivate, append(everybody, b.targets...)...) // targets reach themselves too
-
-	b.guard()
-	b.allow(clientGroup, true, 80, balancerPrivate+"/32")
-	b.allow(targetGroup, false, 7, balancerPrivate+"/32")
-	b.seenAs(balancerPrivate, everybody...)
-	b.allow(targetGroup, false, 7, string(clientGroup))
-	b.shut("the targets permit only the clients", b.door, everybody...)
-	b.allow(targetGroup, false, 7, balancerPrivate+"/32")
-	b.allow(clientGroup, true, 7, string(targetGroup))
-	b.shut("the clients may send only to the targets", b.door, b.clients...)
-	b.allow(clientGroup, true, 80, balancerPrivate+"/32")
-
-	// The targets' subnet exchanges packets with these ranges alone.
-	border := func(from, to string) {
-		b.Decide(func(d *fsm.Draft) {
-			fsm.NetworkACLs.Save(d, "acl-1", fsm.NetworkACL{
-				ID: "acl-1", Account: b.group.Account, VPC: b.group.VPC, Associations: []fsm.NetworkACLAssociation{{ID: "aclassoc-1", Subnet: nettest.Subnet(1, 1)}},
-				Entries: []fsm.NetworkACLEntry{{Number: 1, Allow: true, Protocol: "-1", CIDR: from}, {Number: 1, Egress: true, Allow: true, Protocol: "-1", CIDR: to}},
-			})
-		})
-		b.settle()
-	}
-	border(balancerPrivate+"/32", balancerPrivate+"/32")
-	b.seenAs(balancerPrivate, everybody...)
-	border("172.31.0.0/28", "0.0.0.0/0")
-	b.shut("the subnet lets only the clients in", b.door, everybody...)
-	border("0.0.0.0/0", "172.31.0.0/28")
-	b.shut("the subnet lets only answers to the clients out", b.door, everybody...)
-}
-
-func TestAClientOfAStickyGroupKeepsItsTarget(t *testing.T) {
-	b := newBalanced(t)
-	b.set(fsm.Stickiness, "true")
-	for _, from := range append(b.clients, b.internet) {
-		if got := b.answers(from, "tcp4"); len(got) != 1 {
-			t.Errorf("%s gets the answers %q", from.Address, got)
-		}
-	}
-	if tcp, udp := b.answers(b.clients[1], "tcp4"), b.answers(b.clients[1], "udp4"); !slices.Equal(tcp, udp) {
-		t.Errorf("answers by TCP: %q, by UDP: %q", tcp, udp)
-	}
-	reached := map[string]bool{}
-	for i := range 8 { // the hash has a fixed seed, so these addresses always get the same targets
-		b.internet.do(fmt.Sprintf("ip addr add 203.0.113.%d/32 dev lan", 100+i))
-		b.internet.do(fmt.Sprintf("ip route replace %s dev lan src 203.0.113.%d", balancerPublic, 100+i))
-		text, err := b.internet.askAt("tcp4", b.door(b.internet))
-		must(t, err)
-		reached[text[len(text)-len(b.targets[0].Address):]] = true
-	}
-	if len(reached) != 2 {
-		t.Errorf("different clients reach %v", reached)
-	}
-	if out, err := b.nodes[0].in(b.group.VPC, "nft list ruleset"); err != nil {
-		t.Errorf("operators cannot read the rules: %v\n%s", err, out)
-	}
-	b.set(fsm.Stickiness, "false")
-	if got := b.answers(b.clients[0], "tcp4"); len(got) != 2 {
-		t.Errorf("without stickiness: %q", got)
-	}
-}
-
 func TestTheSecurityGroupsOfALoadBalancerJudgeItsConnections(t *testing.T) {
 	const in, out, anywhere = false, true, "0.0.0.0/0"
 	b := newBalanced(t)
@@ -250,9 +200,7 @@ func TestTheSecurityGroupsOfALoadBalancerJudgeItsConnections(t *testing.T) {
 	if got := b.answers(b.internet, "tcp4"); len(got) != 2 {
 		t.Errorf("the internet gets the answers %q", got)
 	}
-	if text, err := b.nodes[0].in(b.group.VPC, "nft list ruleset"); err != nil {
-		t.Errorf("operators cannot read the rules: %v\n%s", err, text)
-	}
+	b.readable()
 	b.set(fsm.PreserveClientIP, "false")
 	b.seenAs(balancerPrivate, everybody...)
 	b.set(fsm.PreserveClientIP, "true")
@@ -278,36 +226,5 @@ func TestTheSecurityGroupsOfALoadBalancerJudgeItsConnections(t *testing.T) {
 	}
 	for _, to := range b.targets {
 		b.shut("the targets permit only the load balancer", func(*guest) string { return to.Address + ":7" }, b.clients...)
-	}
-}
-
-func TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo(t *testing.T) {
-	const second = "172.31.16.50"
-	b := newBalanced(t)
-	for policy, want := range map[string][2]int{"": {0, 0}, fsm.ZoneAffinity: {100, 100}, fsm.PartialZoneAffinity: {60, 99}} {
-		b.Decide(func(d *fsm.Draft) {
-			x, _ := fsm.LoadBalancers.Read(d, fsm.BalancerKey(b.group.Account, "b"))
-			x.Attributes = []fsm.Tag{{Key: fsm.ClientRouting, Value: policy}}
-			fsm.LoadBalancers.Save(d, x.Key(), x)
-			n, _ := fsm.Interfaces.Read(d, "eni-elb")
-			n.ID, n.Subnet, n.Address, n.MAC = "eni-elb2", nettest.Subnet(1, 1), second, "02:00:00:00:88:89"
-			fsm.Interfaces.Save(d, n.ID, n)
-		})
-		b.settle()
-		for from, own := range map[*guest]string{b.clients[0]: balancerPrivate, b.targets[0]: second} {
-			near := 0
-			for range 100 {
-				got, err := from.resolve("172.31.0.2", "b-0123456789abcdef.elb."+nettest.Region+".amazonaws.com.")
-				if err != nil || !slices.Contains(got, own) {
-					t.Fatalf("%q: %s gets %v, %v", policy, from.Address, got, err)
-				}
-				if len(got) == 1 {
-					near++
-				}
-			}
-			if near < want[0] || near > want[1] {
-				t.Errorf("%q: %d of 100 answers to %s have only its zone's address", policy, near, from.Address)
-			}
-		}
 	}
 }

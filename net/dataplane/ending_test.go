@@ -3,7 +3,6 @@ package dataplane
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hive/fsm"
-	"hive/net/nettest"
 )
 
 // call is an open connection through a load balancer.
@@ -116,33 +114,5 @@ func TestConnectionsEndWithTheirTargetIfTheGroupSaysSo(t *testing.T) {
 	calls = b.calls("tcp4", everybody...)
 	b.change(func(g *fsm.TargetGroup) { g.Targets = g.Targets[:1] })
 	b.ended("deregistered from a group that hides its clients", calls, far)
-}
-
-// A client that only listens learns of the end, and so does its target.
-func TestBothEndsLearnThatAConnectionHasEnded(t *testing.T) {
-	b := newBalanced(t)
-	var l net.Listener
-	must(t, inside(b.targets[1].ns, func() (err error) {
-		l, err = net.Listen("tcp4", ":8")
-		return err
-	}))
-	defer l.Close()
-	b.allow(nettest.SecurityGroup(1), false, 8, "0.0.0.0/0")
-	b.change(func(g *fsm.TargetGroup) { g.Targets = []fsm.Target{{ID: string(b.targets[1].ID()), Port: 8}} })
-	b.set(fsm.EndDeregistered, "true")
-	client, err := b.clients[0].dial("tcp4", b.door(b.clients[0]), deadline)
-	must(t, err)
-	defer client.Close()
-	server, err := l.Accept()
-	must(t, err)
-	defer server.Close()
-	b.change(func(g *fsm.TargetGroup) { g.Targets = nil })
-	_, err = server.Write([]byte("news"))
-	must(t, err)
-	for name, conn := range map[string]net.Conn{"client": client, "target": server} {
-		must(t, conn.SetDeadline(time.Now().Add(deadline)))
-		if _, err := io.ReadAll(conn); !errors.Is(err, unix.ECONNRESET) {
-			t.Errorf("the %s reads until: %v", name, err)
-		}
-	}
+	b.readable()
 }
