@@ -100,7 +100,11 @@ func TestConnectionsEndWithTheirTargetIfTheGroupSaysSo(t *testing.T) {
 	b.change(func(g *fsm.TargetGroup) { g.Targets = b.group.Targets })
 	health(false, false)
 	b.set(fsm.EndUnhealthy, "true")
-	calls = open()
+	if calls = open(); switched { // the bridge takes what a former target sends to a guest of its node: see the limits in DESIGN.md
+		calls = slices.DeleteFunc(calls, func(c call) bool {
+			return c.target == far && strings.HasPrefix(c.LocalAddr().String(), b.clients[1].Address+":")
+		})
+	}
 	b.change(func(g *fsm.TargetGroup) { g.Targets = g.Targets[:1] })
 	b.ended("deregistered, which ends nothing, and nobody is healthy", calls, nil)
 	b.change(func(g *fsm.TargetGroup) { g.Targets = b.group.Targets })

@@ -130,7 +130,7 @@ func (x *network) readBalancers(v *fsm.View) {
 	var at map[netip.Addr]int
 	for _, b := range fsm.LoadBalancers.By(v, fsm.ByVPC, string(x.vpc.ID)) {
 		if at == nil {
-			at = x.placesByAddress()
+			at, x.registered = x.placesByAddress(), map[fsm.InterfaceID]bool{}
 		}
 		name := ServiceName{Name: strings.ToLower(b.DNSName(cluster.Region)), Affinity: affinities[fsm.AttributeOf(b.Attributes, fsm.ClientRouting)]}
 		for _, n := range fsm.Interfaces.By(v, fsm.ByVPC, string(x.vpc.ID)) {
@@ -163,6 +163,7 @@ func (x *network) readListeners(v *fsm.View, b fsm.LoadBalancer, one listener, a
 		}
 		one.port, one.targets = l.Port, x.targetsOf(v, group, zone, at)
 		one.sticky, one.proxied = fsm.AttributeOf(group.Attributes, fsm.Stickiness) == "true", proxied(group)
+		x.addRegistered(v, group, at)
 		one.doomed = x.doomedOf(v, group, one.targets, at)
 		for _, one.protocol = range transports[l.Protocol] {
 			x.listeners = append(x.listeners, one)
@@ -250,16 +251,19 @@ func (x *network) targetPort(v *fsm.View, t fsm.Target, at map[netip.Addr]int) (
 	return p, address, true
 }
 
-// readBalanced lists the links of the guests on this node that listeners send to. Their answers have to pass the namespace.
-func (s *Space) readBalanced(x *network) {
-	targets := map[netip.Addr]bool{}
-	for _, l := range x.listeners {
-		for _, to := range l.targets {
-			targets[to.Addr()] = true
+// addRegistered notes the interfaces of a group's targets. Those that are unhealthy or draining still have connections.
+func (x *network) addRegistered(v *fsm.View, group fsm.TargetGroup, at map[netip.Addr]int) {
+	for _, t := range group.Targets {
+		if p, _, ok := x.targetPort(v, t, at); ok {
+			x.registered[p.ID] = true
 		}
 	}
+}
+
+// readBalanced lists the links of the guests on this node that are targets of listeners. Their answers have to pass the namespace.
+func (s *Space) readBalanced(x *network) {
 	for _, t := range s.Taps {
-		if slices.ContainsFunc(x.portOf(t).addresses(), func(a netip.Addr) bool { return targets[a] }) {
+		if x.registered[t.Interface] {
 			s.Balanced = append(s.Balanced, t.Name)
 		}
 	}

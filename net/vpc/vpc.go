@@ -207,6 +207,8 @@ type network struct {
 	listeners []listener     // ordered by address, protocol and port
 	gates     []gate         // ordered by address
 	services  []ServiceName
+
+	registered map[fsm.InterfaceID]bool // with the target group of a listener
 }
 
 // port is an interface with its instance.
