@@ -21,6 +21,8 @@ type attribute struct {
 	key, usual string
 	words      []string // that the value can be
 	most       int      // of a number from 0 on
+	// refuses says why the resource cannot have a value, before the other checks do. nil: it has no reasons of its own.
+	refuses func(value string) error
 }
 
 const yes, no = "true", "false"
@@ -40,7 +42,7 @@ func balancerAttributes(x *fsm.LoadBalancer) []attribute {
 		{key: "access_logs.s3.enabled", usual: no},
 		{key: "access_logs.s3.prefix"},
 		{key: deletionProtection, usual: no, words: yesOrNo},
-		{key: "dns_record.client_routing_policy", usual: "any_availability_zone"},
+		{key: fsm.ClientRouting, usual: "any_availability_zone", words: []string{fsm.ZoneAffinity, fsm.PartialZoneAffinity, "any_availability_zone"}},
 		{key: "ipv6.deny_all_igw_traffic", usual: strconv.FormatBool(x.Internal)},
 		{key: "load_balancing.cross_zone.enabled", usual: no, words: yesOrNo},
 		{key: "secondary_ips.auto_assigned.per_subnet", usual: "0"},
@@ -48,23 +50,34 @@ func balancerAttributes(x *fsm.LoadBalancer) []attribute {
 	}
 }
 
-// groupAttributes returns the attributes of the target groups of network load balancers. Source: "TargetGroupAttribute", as above. The nodes leave
-// connections alone once these have a target, so the attributes that would end them are off, also where AWS has them on.
-func groupAttributes() []attribute {
+// groupAttributes returns the attributes of the target groups of network load balancers. Source: "TargetGroupAttribute", as above. Records keep
+// only what differs from the defaults, so a new default would change existing groups. That is why connections are never ended and the client's address
+// is always preserved unless the owner says otherwise, also where AWS has other defaults.
+func groupAttributes(x *fsm.TargetGroup) []attribute {
 	const health = "target_group_health."
 	return []attribute{
-		{key: "deregistration_delay.connection_termination.enabled", usual: no},
+		{key: fsm.EndDeregistered, usual: no, words: yesOrNo},
 		{key: deregistrationTime, usual: "300", most: 3600},
 		{key: fsm.CrossZone, usual: "use_load_balancer_configuration", words: []string{yes, no, "use_load_balancer_configuration"}},
-		{key: "preserve_client_ip.enabled", usual: yes},
+		{key: fsm.PreserveClientIP, usual: yes, words: yesOrNo, refuses: func(value string) error {
+			if value != no || x.Protocol == fsm.ProtocolTCP {
+				return nil
+			}
+			return unsuitable("Client IP preservation cannot be disabled for target groups with the %s protocol: use a group with TCP.", x.Protocol)
+		}},
 		{key: "proxy_protocol_v2.enabled", usual: no},
-		{key: "stickiness.enabled", usual: no},
-		{key: "stickiness.type", usual: "source_ip"},
+		{key: fsm.Stickiness, usual: no, words: yesOrNo},
+		{key: "stickiness.type", usual: "source_ip", refuses: func(value string) error {
+			if !slices.Contains([]string{"lb_cookie", "app_cookie", "source_ip_dest_ip", "source_ip_dest_ip_proto"}, value) {
+				return nil
+			}
+			return unsuitable("Stickiness type '%s' is not supported for target groups with the %s protocol", value, x.Protocol)
+		}},
 		{key: health + "dns_failover.minimum_healthy_targets.count", usual: "1"},
 		{key: health + "dns_failover.minimum_healthy_targets.percentage", usual: "off"},
 		{key: health + "unhealthy_state_routing.minimum_healthy_targets.count", usual: "1"},
 		{key: health + "unhealthy_state_routing.minimum_healthy_targets.percentage", usual: "off"},
-		{key: "target_health_state.unhealthy.connection_termination.enabled", usual: no},
+		{key: fsm.EndUnhealthy, usual: no, words: yesOrNo},
 		{key: "target_health_state.unhealthy.draining_interval_seconds", usual: "0"},
 	}
 }
@@ -79,6 +92,11 @@ func listenerAttributes(l *fsm.Listener) []attribute {
 
 // check refuses a value that the attribute cannot have.
 func (a attribute) check(value string) error {
+	if a.refuses != nil {
+		if err := a.refuses(value); err != nil {
+			return err
+		}
+	}
 	n, err := strconv.Atoi(value)
 	switch {
 	case value == a.usual, slices.Contains(a.words, value):
@@ -172,7 +190,7 @@ func (s *Service) ModifyLoadBalancerAttributes(
 }
 
 func groupAttributesOut(x *fsm.TargetGroup) []types.TargetGroupAttribute {
-	return operation.Each(allValues(x.Attributes, groupAttributes()), func(t fsm.Tag) types.TargetGroupAttribute {
+	return operation.Each(allValues(x.Attributes, groupAttributes(x)), func(t fsm.Tag) types.TargetGroupAttribute {
 		return types.TargetGroupAttribute{Key: &t.Key, Value: &t.Value}
 	})
 }
@@ -202,7 +220,7 @@ func (s *Service) ModifyTargetGroupAttributes(
 		if err != nil {
 			return err
 		}
-		if x.Attributes, err = alter(x.Attributes, groupAttributes(), changes); err != nil {
+		if x.Attributes, err = alter(x.Attributes, groupAttributes(&x), changes); err != nil {
 			return err
 		}
 		fsm.TargetGroups.Save(d, x.Key(), x)

@@ -20,6 +20,7 @@ type field struct {
 	set   nftables.SetDatatype
 	only  byte // the version of the packets that have it, as in NFPROTO_IPV4; 0: both
 	load  func(register uint32) expr.Any
+	then  func(register uint32) expr.Any // computes the field from what is loaded; nil: that is the field
 	parse func(string) ([]byte, error)
 }
 
@@ -50,6 +51,11 @@ var fields = map[vpc.Field]field{
 	vpc.ICMPType:         {set: nftables.TypeICMPType, load: payload(expr.PayloadBaseTransportHeader, 0, 1), parse: byteValue},
 	vpc.Draw:             {set: nftables.TypeInteger, load: numbers(8), parse: number},
 	vpc.Share:            {set: nftables.TypeMark, load: numbers(256), parse: number},
+	vpc.SourceShare:      {set: nftables.TypeMark, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseNetworkHeader, 12, 4), then: hash(256), parse: number},
+	vpc.Mark:             {set: nftables.TypeMark, load: tracked(expr.CtKeyMARK), parse: number},
+	vpc.CTDirection:      {set: nftables.TypeCTDir, load: tracked(expr.CtKeyDIRECTION), parse: byteValue},
+	vpc.TCPFlags:         {set: nftables.TypeTCPFlag, load: payload(expr.PayloadBaseTransportHeader, 13, 1), parse: byteValue},
+	vpc.TypeOfService:    {set: nftables.TypeInetProto, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseNetworkHeader, 1, 1), parse: byteValue},
 	vpc.SixICMPType:      {set: nftables.TypeICMP6Type, load: payload(expr.PayloadBaseTransportHeader, 0, 1), parse: byteValue},
 	vpc.SixICMPCode:      {set: nftables.TypeICMPV6Code, load: payload(expr.PayloadBaseTransportHeader, 1, 1), parse: byteValue},
 	vpc.InnerDestination: {set: nftables.TypeIPAddr, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseTransportHeader, innerHeader+16, 4), parse: addressBytes},
@@ -58,6 +64,10 @@ var fields = map[vpc.Field]field{
 
 func meta(key expr.MetaKey) func(uint32) expr.Any {
 	return func(r uint32) expr.Any { return &expr.Meta{Key: key, Register: r} }
+}
+
+func tracked(key expr.CtKey) func(uint32) expr.Any {
+	return func(r uint32) expr.Any { return &expr.Ct{Key: key, Register: r} }
 }
 
 func payload(base expr.PayloadBase, offset, length uint32) func(uint32) expr.Any {
@@ -70,6 +80,13 @@ func payload(base expr.PayloadBase, offset, length uint32) func(uint32) expr.Any
 func numbers(n uint32) func(uint32) expr.Any {
 	return func(r uint32) expr.Any {
 		return &expr.Numgen{Register: r, Modulus: n, Type: unix.NFT_NG_RANDOM}
+	}
+}
+
+// hash turns 4 bytes into a number below n. Without a seed, the kernel would draw one for each rule.
+func hash(n uint32) func(uint32) expr.Any {
+	return func(r uint32) expr.Any {
+		return &expr.Hash{SourceRegister: r, DestRegister: r, Length: 4, Modulus: n, Seed: 1, Type: expr.HashTypeJenkins}
 	}
 }
 
@@ -155,6 +172,8 @@ func compile(r vpc.Rule, sets map[string]*nftables.Set) ([]expr.Any, error) {
 		return out, nil
 	case vpc.Masquerade:
 		return append(out, &expr.Masq{}), nil
+	case vpc.Reset:
+		return append(out, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST}), nil
 	case vpc.Count:
 		return updating(out, &expr.Counter{}, expr.VerdictReturn)
 	case vpc.AcceptFew:
@@ -170,8 +189,25 @@ func compile(r vpc.Rule, sets map[string]*nftables.Set) ([]expr.Any, error) {
 		write.OperationType, write.SourceRegister, write.Len, write.CsumType = expr.PayloadWrite, firstRegister, 4, expr.CsumTypeInet
 		return append(out, &write), nil
 	}
+	switch word, value, _ := strings.Cut(string(r.Verdict), " "); vpc.Verdict(word) {
+	case vpc.SetDSCP:
+		dscp, err := byteValue(value)
+		return append(out, setDSCP(dscp[0])...), err
+	case vpc.SetMark:
+		mark, err := number(value)
+		return append(out, &expr.Immediate{Register: firstRegister, Data: mark}, &expr.Ct{Key: expr.CtKeyMARK, Register: firstRegister, SourceRegister: true}), err
+	}
 	v, err := verdict(r.Verdict)
 	return append(out, v), err
+}
+
+// setDSCP changes six bits of an IPv4 header. It writes the header's first two bytes, because the checksum adds up such pairs.
+func setDSCP(dscp byte) []expr.Any {
+	return []expr.Any{
+		payload(expr.PayloadBaseNetworkHeader, 0, 2)(firstRegister),
+		&expr.Bitwise{SourceRegister: firstRegister, DestRegister: firstRegister, Len: 2, Mask: []byte{0xff, 0x03}, Xor: []byte{0, dscp << 2}},
+		&expr.Payload{OperationType: expr.PayloadWrite, SourceRegister: firstRegister, Base: expr.PayloadBaseNetworkHeader, Len: 2, CsumType: expr.CsumTypeInet, CsumOffset: 10},
+	}
 }
 
 // innerHeader is where the packet begins that an ICMP error is about.
@@ -221,7 +257,9 @@ func compileMatch(m vpc.Match, vmap bool, sets map[string]*nftables.Set) ([]expr
 			out = append(out, &expr.Meta{Key: expr.MetaKeyIIFTYPE, Register: register},
 				&expr.Cmp{Op: expr.CmpOpEq, Register: register, Data: binary.NativeEndian.AppendUint16(nil, unix.ARPHRD_ETHER)})
 		}
-		out = append(out, f.load(register))
+		if out = append(out, f.load(register)); f.then != nil {
+			out = append(out, f.then(register))
+		}
 		register += (f.set.Bytes + 3) / 4
 	}
 	if m.Set == "" {
@@ -244,8 +282,17 @@ func compileMatch(m vpc.Match, vmap bool, sets map[string]*nftables.Set) ([]expr
 	return append(out, look), nil
 }
 
-// compare compares the loaded field with a value, a range "80-90", a prefix "10.0.0.0/8", or the beginning of a name "hive*".
+// compare compares the loaded field with a value, a range "80-90", a prefix "10.0.0.0/8", a number under a mask "4&6", or the beginning of a
+// name "hive*".
 func compare(f field, value string) ([]expr.Any, error) {
+	if bits, under, ok := strings.Cut(value, "&"); ok {
+		raw, err := f.parse(bits)
+		if err != nil {
+			return nil, err
+		}
+		mask, err := f.parse(under)
+		return masked(raw, mask), err
+	}
 	if first, last, ok := strings.Cut(value, "-"); ok && f.set == nftables.TypeInetService {
 		from, err := f.parse(first)
 		if err != nil {
@@ -263,17 +310,21 @@ func compare(f field, value string) ([]expr.Any, error) {
 		if err != nil || int(n) > 8*len(raw) {
 			return nil, fmt.Errorf("not a prefix length: %q", bits)
 		}
-		return []expr.Any{
-			&expr.Bitwise{SourceRegister: firstRegister, DestRegister: firstRegister, Len: uint32(len(raw)),
-				Mask: net.CIDRMask(int(n), 8*len(raw)), Xor: make([]byte, len(raw))},
-			&expr.Cmp{Op: expr.CmpOpEq, Register: firstRegister, Data: raw},
-		}, nil
+		return masked(raw, net.CIDRMask(int(n), 8*len(raw))), nil
 	}
 	if prefix, ok := strings.CutSuffix(value, "*"); ok && f.set == nftables.TypeIFName {
 		return []expr.Any{&expr.Cmp{Op: expr.CmpOpEq, Register: firstRegister, Data: []byte(prefix)}}, nil
 	}
 	data, err := f.parse(value)
 	return []expr.Any{&expr.Cmp{Op: expr.CmpOpEq, Register: firstRegister, Data: data}}, err
+}
+
+// masked compares the bits of the loaded field that a mask has.
+func masked(value, mask []byte) []expr.Any {
+	return []expr.Any{
+		&expr.Bitwise{SourceRegister: firstRegister, DestRegister: firstRegister, Len: uint32(len(mask)), Mask: mask, Xor: make([]byte, len(mask))},
+		&expr.Cmp{Op: expr.CmpOpEq, Register: firstRegister, Data: value},
+	}
 }
 
 // compileState matches any of a list of connection tracking states.

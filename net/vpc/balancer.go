@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"hive/fsm"
@@ -14,25 +13,25 @@ import (
 // The interfaces of load balancers are on every node, like those of endpoints. What a guest sends to a listener gets the address and port of a target
 // in the guest's own namespace, and goes there as if the guest had addressed it. So the target sees the guest's address, the security groups of both
 // judge the connection, and no node is in between. Connection tracking has the answers come from the load balancer.
-
 //
 // Connections from outside of the VPC arrive at one node, which answers for the public address. Where the target is on another node, they get the load
 // balancer's private address there, so that the answers come back the same way.
-
-const (
-	targetMap  = "targets" // from listeners and numbers to addresses and ports of targets
-	enteredMap = "entered" // from targets of connections from outside to the private address of their load balancer
-)
-
-// shares is how many numbers the targets of a listener divide among them. With more targets than that, some get no connections.
-const shares = 256
+//
+// A proxied listener hides its clients: its connections always get the private address. Only one node can choose the ports for that address, so they
+// all pass the node of the interface.
 
 // listener is a port at one of a load balancer's addresses.
 type listener struct {
+	nic      fsm.InterfaceID
+	groups   []fsm.SecurityGroupID // of the interface
 	address  netip.Addr
+	zone     string
 	protocol string // "tcp", "udp"
 	port     uint16
 	targets  []netip.AddrPort // in order
+	sticky   bool             // the client's address chooses the target
+	proxied  bool             // targets see the listener's address in the place of the client's
+	doomed   *Doomed          // nil: connections outlive their target's registration and health
 }
 
 // gate is an interface of a load balancer, and the node that has it.
@@ -67,9 +66,40 @@ func (x *network) readGates(v *fsm.View, underlay map[fsm.NodeID]Underlay) (out 
 	return out
 }
 
-// hasGate tells whether this node answers for a public address of the VPC's load balancers.
+// hasGate tells whether this node answers for a public address of the VPC's load balancers, or for a proxied listener.
 func (x *network) hasGate() bool {
-	return slices.ContainsFunc(x.gates, func(g gate) bool { return g.node == x.node && len(g.public) > 0 })
+	return slices.ContainsFunc(x.gates, func(g gate) bool { return g.node == x.node && len(g.public) > 0 }) ||
+		slices.ContainsFunc(x.listeners, func(l listener) bool { return l.proxied && x.isGate(l.address) })
+}
+
+func proxied(g fsm.TargetGroup) bool {
+	return fsm.AttributeOf(g.Attributes, fsm.PreserveClientIP) == "false"
+}
+
+// addProxying adds the VPCs in which this node may have the interface of a proxied listener.
+func (f facts) addProxying(v *fsm.View) {
+	seen := map[fsm.VPCID]bool{}
+	for _, g := range fsm.TargetGroups.Scan(v, "") {
+		if !proxied(g) || seen[g.VPC] || f.vpcs[g.VPC] != nil {
+			continue
+		}
+		seen[g.VPC] = true
+		for _, n := range fsm.Interfaces.By(v, fsm.ByVPC, string(g.VPC)) {
+			if strings.HasPrefix(n.Manager, "elb-") && gateNode(v, n, f.underlay) == f.node {
+				f.add(v, g.VPC)
+				break
+			}
+		}
+	}
+}
+
+// addressesOf returns the addresses at which a listener takes connections: the private one, and then the public ones.
+func (x *network) addressesOf(l listener) []netip.Addr {
+	at := []netip.Addr{l.address}
+	if i := slices.IndexFunc(x.gates, func(g gate) bool { return g.private == l.address }); i >= 0 {
+		at = append(at, x.gates[i].public...)
+	}
+	return at
 }
 
 // isGate tells whether this node has the interface with an address.
@@ -100,9 +130,9 @@ func (x *network) readBalancers(v *fsm.View) {
 	var at map[netip.Addr]int
 	for _, b := range fsm.LoadBalancers.By(v, fsm.ByVPC, string(x.vpc.ID)) {
 		if at == nil {
-			at = x.placesByAddress()
+			at, x.registered = x.placesByAddress(), map[fsm.InterfaceID]bool{}
 		}
-		name := ServiceName{Name: strings.ToLower(b.DNSName(cluster.Region))}
+		name := ServiceName{Name: strings.ToLower(b.DNSName(cluster.Region)), Affinity: affinities[fsm.AttributeOf(b.Attributes, fsm.ClientRouting)]}
 		for _, n := range fsm.Interfaces.By(v, fsm.ByVPC, string(x.vpc.ID)) {
 			address, err := netip.ParseAddr(n.Address)
 			if n.Manager != string(b.ID) || err != nil {
@@ -111,17 +141,8 @@ func (x *network) readBalancers(v *fsm.View) {
 			name.Addresses = append(name.Addresses, address)
 			x.endpoints = append(x.endpoints, endpointPort{id: n.ID, address: address, groups: n.Groups, balances: true})
 			subnet, _ := fsm.Subnets.Get(v, n.Subnet)
-			for _, l := range b.Listeners {
-				group, _ := fsm.TargetGroups.Get(v, l.Group)
-				zone := subnet.Zone
-				if cmp.Or(fsm.AttributeOf(group.Attributes, fsm.CrossZone), fsm.AttributeOf(b.Attributes, fsm.CrossZone)) == "true" {
-					zone = ""
-				}
-				targets := x.targetsOf(v, group, zone, at)
-				for _, protocol := range transports[l.Protocol] {
-					x.listeners = append(x.listeners, listener{address, protocol, l.Port, targets})
-				}
-			}
+			x.readListeners(v, b, listener{nic: n.ID, groups: n.Groups, address: address, zone: subnet.Zone}, at)
+			x.addNear(v, &name, subnet.Zone, address)
 		}
 		if order.By(name.Addresses, netip.Addr.Compare); len(name.Addresses) > 0 {
 			x.services = append(x.services, name)
@@ -130,6 +151,44 @@ func (x *network) readBalancers(v *fsm.View) {
 	order.By(x.listeners, func(a, b listener) int {
 		return cmp.Or(a.address.Compare(b.address), cmp.Compare(a.protocol, b.protocol), cmp.Compare(a.port, b.port))
 	})
+}
+
+// readListeners adds the listeners of a load balancer at one of its interfaces, which one describes.
+func (x *network) readListeners(v *fsm.View, b fsm.LoadBalancer, one listener, at map[netip.Addr]int) {
+	for _, l := range b.Listeners {
+		group, _ := fsm.TargetGroups.Get(v, l.Group)
+		zone := one.zone
+		if cmp.Or(fsm.AttributeOf(group.Attributes, fsm.CrossZone), fsm.AttributeOf(b.Attributes, fsm.CrossZone)) == "true" {
+			zone = ""
+		}
+		one.port, one.targets = l.Port, x.targetsOf(v, group, zone, at)
+		one.sticky, one.proxied = fsm.AttributeOf(group.Attributes, fsm.Stickiness) == "true", proxied(group)
+		x.addRegistered(v, group, at)
+		one.doomed = x.doomedOf(v, group, one.targets, at)
+		for _, one.protocol = range transports[l.Protocol] {
+			x.listeners = append(x.listeners, one)
+		}
+	}
+}
+
+// affinities has the percentage of queries that stay in their zone under each client routing policy, as in AWS.
+var affinities = map[string]int{fsm.ZoneAffinity: 100, fsm.PartialZoneAffinity: 85}
+
+// addNear has a load balancer's name prefer an address for the clients in its zone, if its policy says so.
+func (x *network) addNear(v *fsm.View, name *ServiceName, zone string, address netip.Addr) {
+	if name.Affinity == 0 {
+		return
+	}
+	if name.Near == nil {
+		name.Near = map[netip.Prefix]netip.Addr{}
+	}
+	for id, subnet := range fsm.Subnets.By(v, fsm.ByVPC, string(x.vpc.ID)) {
+		for _, f := range []family{four, six} {
+			if cidr, ok := x.subnetsOf(f)[id]; ok && subnet.Zone == zone {
+				name.Near[cidr] = address
+			}
+		}
+	}
 }
 
 func (x *network) placesByAddress() map[netip.Addr]int {
@@ -192,45 +251,19 @@ func (x *network) targetPort(v *fsm.View, t fsm.Target, at map[netip.Addr]int) (
 	return p, address, true
 }
 
-// addListeners adds the map that spreads connections over targets, and the one that has targets on other nodes answer to this one.
-func (r *Ruleset) addListeners(x *network) {
-	targets := Set{Name: targetMap, Key: []Field{Destination, Protocol, DestPort, Share}, Targets: true}
-	entered := Set{Name: enteredMap, Key: []Field{Destination, Protocol, DestPort}, Addresses: true}
-	behind := map[string]bool{}
-	for _, l := range x.listeners {
-		at := []netip.Addr{l.address}
-		if i := slices.IndexFunc(x.gates, func(g gate) bool { return g.private == l.address }); i >= 0 {
-			at = append(at, x.gates[i].public...)
-		}
-		port := strconv.Itoa(int(l.port))
-		for _, a := range at {
-			for i := range min(shares, shares*len(l.targets)) {
-				targets.Elements = append(targets.Elements, Element{
-					Key: []string{a.String(), l.protocol, port, strconv.Itoa(i)}, Address: l.targets[i%len(l.targets)].String(),
-				})
-			}
-		}
-		for _, to := range l.targets {
-			key := []string{to.Addr().String(), l.protocol, strconv.Itoa(int(to.Port()))}
-			if text := strings.Join(key, " "); len(at) > 1 && x.isGate(l.address) && !behind[text] {
-				behind[text] = true
-				entered.Elements = append(entered.Elements, Element{Key: key, Address: l.address.String()})
-			}
+// addRegistered notes the interfaces of a group's targets. Those that are unhealthy or draining still have connections.
+func (x *network) addRegistered(v *fsm.View, group fsm.TargetGroup, at map[netip.Addr]int) {
+	for _, t := range group.Targets {
+		if p, _, ok := x.targetPort(v, t, at); ok {
+			x.registered[p.ID] = true
 		}
 	}
-	r.Sets = append(r.Sets, targets, entered)
 }
 
-// readBalanced lists the links of the guests on this node that listeners send to. Their answers have to pass the namespace.
+// readBalanced lists the links of the guests on this node that are targets of listeners. Their answers have to pass the namespace.
 func (s *Space) readBalanced(x *network) {
-	targets := map[netip.Addr]bool{}
-	for _, l := range x.listeners {
-		for _, to := range l.targets {
-			targets[to.Addr()] = true
-		}
-	}
 	for _, t := range s.Taps {
-		if slices.ContainsFunc(x.portOf(t).addresses(), func(a netip.Addr) bool { return targets[a] }) {
+		if x.registered[t.Interface] {
 			s.Balanced = append(s.Balanced, t.Name)
 		}
 	}

@@ -77,9 +77,15 @@ func (s Space) write(b *strings.Builder) {
 	}
 	for _, n := range s.Zone.Services {
 		fmt.Fprintf(b, "service %s %v\n", n.Name, n.Addresses)
+		if n.Affinity > 0 {
+			fmt.Fprintf(b, "service %s affinity %d %v\n", n.Name, n.Affinity, n.Near)
+		}
 	}
 	for _, r := range s.Rules {
 		b.WriteString(r.String())
+	}
+	for _, e := range s.Endings {
+		fmt.Fprintf(b, "ending %s %s strangers %t registered %v unhealthy %v\n", e.Protocol, e.Listener, e.Strangers, e.Registered, e.Unhealthy)
 	}
 	for _, l := range s.Watched {
 		fmt.Fprintf(b, "watched %s\n", l)

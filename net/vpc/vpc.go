@@ -53,7 +53,8 @@ type Space struct {
 	Rules      []Ruleset
 	Watched    []string // links of guests whose traffic is recorded; see FlowRules
 	Balanced   []string // links of guests that are targets of load balancers
-	Six        *Six     // nil: the VPC has IPv4 alone
+	Endings    []Ending
+	Six        *Six // nil: the VPC has IPv4 alone
 }
 
 // Tap is the port of one interface of a guest.
@@ -206,6 +207,8 @@ type network struct {
 	listeners []listener     // ordered by address, protocol and port
 	gates     []gate         // ordered by address
 	services  []ServiceName
+
+	registered map[fsm.InterfaceID]bool // with the target group of a listener
 }
 
 // port is an interface with its instance.
@@ -243,6 +246,7 @@ func read(v *fsm.View, node fsm.NodeID, underlay map[fsm.NodeID]Underlay, kept m
 			f.add(v, n.VPC)
 		}
 	}
+	f.addProxying(v)
 	for _, x := range maps.Clone(f.vpcs) {
 		f.readPeers(v, x)
 		for _, c := range x.peerings {
@@ -374,6 +378,7 @@ func (x *network) space(node fsm.NodeID, f facts, underlay map[fsm.NodeID]Underl
 	s.addTables(x, node, underlay)
 	s.readWatched(f.logs, x)
 	s.readBalanced(x)
+	s.addEndings(x)
 	if x.exits, x.sixExits = nil, nil; x.here(node) || x.hasNAT() || x.hasGate() {
 		x.exits, x.sixExits = x.exitsHere(), x.sixExitsHere()
 	}
