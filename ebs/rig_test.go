@@ -226,8 +226,7 @@ func (r *rig) start(id fsm.NodeID) {
 	log := slog.New(slog.NewTextHandler(r.t.Output(), &slog.HandlerOptions{Level: slog.LevelInfo})).With("node", id)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
-	var err error
-	n.store, err = shard.Open(ctx, shard.Config{
+	store, err := shard.Open(ctx, shard.Config{
 		Node: id, FS: vfs.OS{}, Dir: filepath.Join(n.dir, "shard"), Control: r.control, Index: []shard.Index{shardIndex{r.index, id == r.ids[0]}},
 		Peers: rigPeers{r}, Alive: r.alive, Now: time.Now, Rand: rand.Reader, Log: log, Reserve: 1, SegmentSize: 16 << 20,
 	})
@@ -236,7 +235,7 @@ func (r *rig) start(id fsm.NodeID) {
 	}
 	cfg := Config{
 		Node: id, Dir: filepath.Join(n.dir, "log"), RunDir: n.run, FS: vfs.OS{}, Control: faultyGroup{r.control, &n.faults},
-		Index: []IndexGroup{faultyGroup{r.index, &n.faults}}, Blobs: faultyBlobs{n.store, &n.faults},
+		Index: []IndexGroup{faultyGroup{r.index, &n.faults}}, Blobs: faultyBlobs{store, &n.faults},
 		Client: &http.Client{Transport: r}, Dial: r.dial, Alive: r.alive, Leader: func() bool { return id == r.ids[0] },
 		Clock: time.Now, Log: log, CacheBytes: 32 << 20, CheckpointAt: 8 << 20, SegmentSize: 1 << 20,
 		IdleAfter: time.Hour, Tick: 50 * time.Millisecond, SweepEvery: time.Hour,
@@ -258,7 +257,7 @@ func (r *rig) start(id fsm.NodeID) {
 	}
 	server := httptest.NewServer(n.Handler())
 	r.mu.Lock()
-	n.listener, n.hubs, n.server = logs, hubs, server
+	n.store, n.listener, n.hubs, n.server = store, logs, hubs, server
 	r.mu.Unlock()
 	n.running.Go(func() {
 		if err := n.ServeHubs(ctx, hubs); err != nil {
