@@ -132,6 +132,11 @@ func run(r *Report) error {
 
 // share measures how two guests share the processor that both want.
 func share(r *Report, p cgroup.Parent) error {
+	for _, guest := range []string{"light", "heavy"} { // a process enters its cgroup itself, which takes seconds on a busy host
+		for used(p, guest) == 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
 	before := [2]int64{used(p, "light"), used(p, "heavy")}
 	time.Sleep(3 * time.Second)
 	r.Light, r.Heavy = used(p, "light")-before[0], used(p, "heavy")-before[1]

@@ -1,7 +1,7 @@
 // Users sign in with passwords and MFA codes, see what their policies allow, and a tenant sees nothing of the cluster.
 import { strict as assert } from 'node:assert';
 import { createHmac } from 'node:crypto';
-import { accessible, clean, env, flow, open, settled, shot, step, visit } from './lab';
+import { accessible, clean, flow, load, open, settled, shot, step, visit } from './lab';
 
 // code is what an authenticator app shows (RFC 6238).
 function code(seed: string, step = Math.floor(Date.now() / 30_000)): string {
@@ -68,7 +68,7 @@ await flow(async (v) => {
 	const guest = await visit();
 	await step(guest, 'the user replaces the password and signs in with a code', async () => {
 		const p = guest.page;
-		await p.goto(env('HIVE_CONSOLE'));
+		await load(p);
 		await p.getByLabel('Account ID or alias').fill(account);
 		await p.getByLabel('User name').fill(user);
 		await p.getByLabel('Password', { exact: true }).fill('wrong');
@@ -109,7 +109,7 @@ await flow(async (v) => {
 	const tenant = await visit();
 	await step(tenant, 'the tenant sees nothing of the cluster', async () => {
 		const p = tenant.page;
-		await p.goto(env('HIVE_CONSOLE'));
+		await load(p);
 		await p.getByRole('button', { name: 'Access key', exact: true }).click();
 		await p.getByLabel('Access key ID').fill(key ?? '');
 		await p.getByLabel('Secret access key').fill(secret ?? '');

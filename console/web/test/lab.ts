@@ -10,7 +10,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import axe from 'axe-core';
-import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
+import { type Browser, type BrowserContext, chromium, type Page, type Request } from 'playwright-core';
 
 export const env = (name: string): string => {
 	const value = process.env[name];
@@ -99,9 +99,34 @@ async function pagesFrom(context: BrowserContext, dir: string): Promise<void> {
 	});
 }
 
+// load loads the console. The browser drops its requests when a node on this host makes a network, so it then loads the page again.
+export async function load(page: Page, url = env('HIVE_CONSOLE')): Promise<void> {
+	for (let tries = 5; tries > 0; tries--) {
+		let dropped = false;
+		const note = (r: Request) => {
+			dropped ||= r.failure()?.errorText === 'net::ERR_NETWORK_CHANGED';
+		};
+		page.on('requestfailed', note);
+		try {
+			await page.goto(url);
+		} catch (e) {
+			if (!String(e).includes('ERR_NETWORK_CHANGED')) {
+				throw e;
+			}
+			dropped = true;
+		} finally {
+			page.off('requestfailed', note);
+		}
+		if (!dropped) {
+			return;
+		}
+	}
+	assert.fail(`the network has changed each time that ${url} was loaded`);
+}
+
 // signIn signs in with an access key, by default that of the root user.
 export async function signIn(v: Visit, key = env('HIVE_ACCESS_KEY'), secret = env('HIVE_SECRET_KEY')): Promise<void> {
-	await v.page.goto(env('HIVE_CONSOLE'));
+	await load(v.page);
 	await v.page.getByRole('button', { name: 'Access key', exact: true }).click();
 	await v.page.getByLabel('Access key ID').fill(key);
 	await v.page.getByLabel('Secret access key').fill(secret);

@@ -1,6 +1,6 @@
 // Every page is shown in light and dark colours and on a phone, without a fault, and can be used by everybody.
 import { strict as assert } from 'node:assert';
-import { accessible, end, open, settled, shot, signIn, step, visit } from './lab';
+import { accessible, end, load, open, settled, shot, signIn, step, visit } from './lab';
 
 const pages = [
 	'/',
@@ -35,7 +35,7 @@ try {
 		['phone', { width: 390, height: 780 }],
 	] as const) {
 		const v = await visit(options);
-		await v.page.goto(`${process.env.HIVE_CONSOLE}sign-in`);
+		await load(v.page, `${process.env.HIVE_CONSOLE}sign-in`);
 		await v.page.getByRole('heading', { name: 'Sign in' }).waitFor();
 		await accessible(v, `the sign-in, ${name}`);
 		await signIn(v);
@@ -62,7 +62,7 @@ try {
 	const v = await visit();
 	await step(v, 'the first page comes', async () => {
 		const began = Date.now();
-		await v.page.goto(process.env.HIVE_CONSOLE ?? '');
+		await load(v.page);
 		await v.page.getByRole('heading', { name: 'Sign in' }).waitFor();
 		console.log(`the first page took ${Date.now() - began} ms`);
 	});
