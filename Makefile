@@ -74,7 +74,7 @@ race:
 
 lint:
 	@test/scripts/install.sh lint
-	@$(ROOMY) test/scripts/lint.sh
+	@$(ROOMY) test/scripts/lint.sh $(ONLY)
 
 generate:
 	go run ./fsm/gen

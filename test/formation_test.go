@@ -228,9 +228,9 @@ func (g *ground) initInterrupted() (token string) {
 // refusals checks that invalid joins fail with a specific message and change nothing.
 func (g *ground) refusals(token string) {
 	t := g.t
-	g.await("a leader of control", func() error {
+	g.await("a leader of control and the first settings", func() error {
 		s := g.status(1)
-		if len(s.Groups) == 0 || s.Groups[0].Leader == "" || len(s.Members) != 1 {
+		if len(s.Groups) == 0 || s.Groups[0].Leader == "" || len(s.Members) != 1 || s.Epoch == 0 {
 			return fmt.Errorf("%+v", s)
 		}
 		return nil

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `make lint` runs these checks, the fastest first. It runs all of them and lists the failed ones at the end.
+# The argument `code` or `vulnerabilities` selects a part.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 failed=()
@@ -33,25 +34,33 @@ vulnerabilities() {
   elif grep -qE 'fetching vulnerabilities|no such host|dial tcp|context deadline' <<<"$out"; then
     printf '!!! govulncheck did NOT run: its database cannot be reached from here. Known vulnerabilities are unchecked.\n'
   else
-    printf '%s\n' "$out"
+    printf '%s\n' "${out:-govulncheck did not end within two minutes}"
     return 1
   fi
 }
 
-check gofmt formatted
-check 'shell scripts parse' shell_parses
-check 'import rules' go test -count=1 .
-check 'generated code is up to date' go run ./awsd/gen -check
-check 'the lists of tables are up to date' go run ./fsm/gen -check
-check 'docs/api.md is up to date' go run ./test/apidoc -check
-check 'the web console' console/check.sh
-# These tags only add tests. The tag of the man pages' command replaces a file.
-tests=-tags=nightly,iommu,clients
-check 'go vet' go vet $tests,manual ./...
-check 'go vet without the manual' go vet cmd/hive/man_none.go # for its package, go vet would go through all others again
-check staticcheck "${tool[@]}" $staticcheck $tests ./...
-check 'staticcheck of the manual' "${tool[@]}" $staticcheck -tags=manual ./cmd/hive
-check govulncheck vulnerabilities
+code() {
+  check gofmt formatted
+  check 'shell scripts parse' shell_parses
+  check 'import rules' go test -count=1 .
+  check 'generated code is up to date' go run ./awsd/gen -check
+  check 'the lists of tables are up to date' go run ./fsm/gen -check
+  check 'docs/api.md is up to date' go run ./test/apidoc -check
+  check 'the web console' console/check.sh
+  # These tags only add tests. The tag of the man pages' command replaces a file.
+  local tests=-tags=nightly,iommu,clients
+  check 'go vet' go vet $tests,manual ./...
+  check 'go vet without the manual' go vet cmd/hive/man_none.go # for its package, go vet would go through all others again
+  check staticcheck "${tool[@]}" $staticcheck $tests ./...
+  check 'staticcheck of the manual' "${tool[@]}" $staticcheck -tags=manual ./cmd/hive
+}
+
+case ${1:-all} in
+  all) code; check govulncheck vulnerabilities ;;
+  code) code ;;
+  vulnerabilities) check govulncheck vulnerabilities ;;
+  *) echo "lint: there is no part '$1': use code or vulnerabilities" >&2; exit 2 ;;
+esac
 
 if ((${#failed[@]})); then
   printf 'lint failed: %s\n' "$(IFS=,; echo "${failed[*]}")"
