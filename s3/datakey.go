@@ -8,6 +8,7 @@ import (
 
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/fastaes"
 	"hive/internal/seal"
 )
 
@@ -121,7 +122,7 @@ func (s *Service) encryptWith(customer []byte) (*encryption, error) {
 	if e.Key, err = box.Seal(e.key, customerUse); err != nil {
 		return nil, err
 	}
-	e.cipher, err = newCipher(e.key)
+	e.cipher, err = fastaes.NewGCM(e.key)
 	return e, err
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/fastaes"
 )
 
 // cryptWish has the headers that ask for the encryption of a new object.
@@ -78,7 +79,7 @@ func (s *Service) encrypt(ctx context.Context, sc scope, w cryptWish) (*encrypti
 	if err != nil {
 		return nil, err
 	}
-	e.cipher, err = newCipher(e.key)
+	e.cipher, err = fastaes.NewGCM(e.key)
 	return e, err
 }
 
@@ -129,7 +130,7 @@ func (s *Service) unlock(ctx context.Context, q question, a *answer, bytes bool)
 	case err != nil:
 		return err
 	}
-	a.cipher, err = newCipher(key)
+	a.cipher, err = fastaes.NewGCM(key)
 	return err
 }
 
@@ -157,7 +158,7 @@ func (s *Service) encryptPart(ctx context.Context, sc scope, u fsm.Upload, custo
 	case err != nil:
 		return nil, err
 	}
-	e.cipher, err = newCipher(e.key)
+	e.cipher, err = fastaes.NewGCM(e.key)
 	return e, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/fastaes"
 )
 
 // Original is a version that has to be copied.
@@ -92,7 +93,7 @@ func (o *Original) Unlock(ctx context.Context, c *principal.Caller) error {
 		return errors.Join(ErrKeyRefused, err)
 	}
 	if err == nil {
-		o.answer.cipher, err = newCipher(key)
+		o.answer.cipher, err = fastaes.NewGCM(key)
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"crypto/aes"
 	"crypto/cipher"
 	"encoding/binary"
 	"errors"
@@ -24,14 +23,6 @@ const (
 
 // errAltered means that encrypted bytes are not those that were written with this key.
 var errAltered = errors.New("encrypted bytes do not open: they were altered, or their key is another one")
-
-func newCipher(key []byte) (cipher.AEAD, error) {
-	block, err := aes.NewCipher(key)
-	if err != nil {
-		return nil, err
-	}
-	return cipher.NewGCM(block)
-}
 
 // sealing describes the encryption of one blob.
 type sealing struct {

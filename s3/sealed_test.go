@@ -6,6 +6,8 @@ import (
 	"io"
 	"testing"
 	"testing/iotest"
+
+	"hive/internal/fastaes"
 )
 
 // sealed encrypts data as the blob store gets it.
@@ -34,7 +36,7 @@ func open(b sealing, blob []byte, off, n int64) ([]byte, error) {
 
 func newSealing(t *testing.T, size int) (sealing, []byte) {
 	t.Helper()
-	c, err := newCipher(make([]byte, dataKeySize))
+	c, err := fastaes.NewGCM(make([]byte, dataKeySize))
 	if err != nil {
 		t.Fatal(err)
 	}

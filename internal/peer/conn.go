@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/sha256"
@@ -12,6 +11,8 @@ import (
 	"io"
 	"net"
 	"sync"
+
+	"hive/internal/fastaes"
 )
 
 // Conn is a connection between two nodes. A TLS handshake authenticates both and agrees on secrets. Behind it, Conn encrypts the
@@ -86,11 +87,7 @@ func (s *cipherState) begin(secret []byte) error {
 	if err != nil {
 		return err
 	}
-	block, err := aes.NewCipher(material[:16])
-	if err != nil {
-		return err
-	}
-	if s.aead, err = cipher.NewGCM(block); err != nil {
+	if s.aead, err = fastaes.NewGCM(material[:16]); err != nil {
 		return err
 	}
 	copy(s.iv[:], material[16:])

@@ -3,8 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/md5"
 	"errors"
 	"fmt"
@@ -22,6 +20,7 @@ import (
 	"syscall"
 	"time"
 
+	"hive/internal/fastaes"
 	"hive/test/rig"
 )
 
@@ -111,11 +110,7 @@ func (b *bench) limits(ctx context.Context) (bareRates, error) {
 
 // sealTime returns what the cipher takes for a MiB that goes from one node to another, at both ends together.
 func sealTime() (time.Duration, error) {
-	block, err := aes.NewCipher(noise(16))
-	if err != nil {
-		return 0, err
-	}
-	gcm, err := cipher.NewGCM(block)
+	gcm, err := fastaes.NewGCM(noise(16))
 	if err != nil {
 		return 0, err
 	}
