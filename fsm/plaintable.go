@@ -122,6 +122,9 @@ func (v *View) has(table, key string) bool {
 func decode(table string, raw, key []byte, val any) {
 	defer unreadable()
 	body, err := openValue(table, key, raw)
+	if line, ok := val.(*ObjectLine); ok && err == nil && line.decodeUsual(body) {
+		return
+	}
 	if err == nil {
 		err = decoder.Unmarshal(body, val)
 	}

@@ -139,10 +139,11 @@ func (t *Table[K, V]) From(v *View, start K) iter.Seq2[K, V] {
 //go:noinline
 func decoded[K ~string, V any](table string, all iter.Seq2[[]byte, []byte]) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
+		val := new(V) // one for all records: it is on the heap, and yield gets a copy
 		all(func(k, raw []byte) bool {
-			var val V
-			decode(table, raw, k, &val)
-			return yield(K(k), val)
+			*val = *new(V)
+			decode(table, raw, k, val)
+			return yield(K(k), *val)
 		})
 	}
 }

@@ -3,6 +3,7 @@ package s3
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
@@ -107,14 +108,19 @@ func contents(
 	page []entry[fsm.ObjectLine], encode func(*string) *string, owner func(fsm.AccountID) *types.Owner, restored func(*fsm.ObjectHead) *types.RestoreStatus,
 ) (objects []types.Object, prefixes []types.CommonPrefix) {
 	objects = make([]types.Object, 0, len(page))
+	pointees := make([]struct { // one allocation for what the SDK's type points to
+		etag     string
+		modified time.Time
+	}, len(page))
 	for i := range page {
-		e := &page[i]
+		e, p := &page[i], &pointees[i]
 		if e.common {
 			prefixes = append(prefixes, types.CommonPrefix{Prefix: encode(&e.name)})
 			continue
 		}
+		p.etag, p.modified = `"`+e.item.ETag()+`"`, time.UnixMilli(e.item.Modified).UTC()
 		objects = append(objects, types.Object{
-			Key: encode(&e.name), ETag: quoted(e.item.ETag()), Size: &e.item.Size, LastModified: timeOf(e.item.Modified),
+			Key: encode(&e.name), ETag: &p.etag, Size: &e.item.Size, LastModified: &p.modified,
 			StorageClass: types.ObjectStorageClass(listedClass(&e.item.ObjectHead)), Owner: owner(e.item.Owner),
 			ChecksumAlgorithm: namesOf(e.item.Sum), ChecksumType: typeOf(e.item.Sum), RestoreStatus: restored(&e.item.ObjectHead),
 		})

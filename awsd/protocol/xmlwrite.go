@@ -64,9 +64,7 @@ func (x *xmlWriter) member(f *field, v reflect.Value) {
 	}
 	switch {
 	case f.flat && f.codec.kind == kindList:
-		for i := range v.Len() {
-			x.element(f.xml, f.codec.elem, f.time, f.namespace, v.Index(i))
-		}
+		x.items(f.xml, f.codec.elem, f.time, f.namespace, v)
 	case f.flat && f.codec.kind == kindMap:
 		x.entries(f.codec, f.xml, v)
 	default:
@@ -90,9 +88,7 @@ func (x *xmlWriter) element(name string, c *codec, format timeFormat, namespace 
 	case kindUnion:
 		x.union(c, v)
 	case kindList:
-		for i := range v.Len() {
-			x.element(c.item, c.elem, format, "", v.Index(i))
-		}
+		x.items(c.item, c.elem, format, "", v)
 	case kindMap:
 		x.entries(c, "entry", v)
 	case kindString, kindEnum:
@@ -101,6 +97,21 @@ func (x *xmlWriter) element(name string, c *codec, format timeFormat, namespace 
 		x.buf = appendScalar(x.buf, c, format, v)
 	}
 	x.close(name)
+}
+
+// maxGuess limits the room that is made for items before they are written.
+const maxGuess = 512 << 10
+
+// items writes those of a list. The first one tells how much room the others need: growing in steps would allocate several times the
+// size of a long listing.
+func (x *xmlWriter) items(name string, c *codec, format timeFormat, namespace string, list reflect.Value) {
+	start := len(x.buf)
+	for i := range list.Len() {
+		if i == 1 {
+			x.buf = slices.Grow(x.buf, min((len(x.buf)-start)*list.Len(), maxGuess))
+		}
+		x.element(name, c, format, namespace, list.Index(i))
+	}
 }
 
 func (x *xmlWriter) attributes(c *codec, v reflect.Value) string {
