@@ -173,6 +173,11 @@ func runOnce(c *cli.Context, o node.Options, log logOptions) (err error) {
 	ctx, end := context.WithCancel(c.Context)
 	var dozing sync.WaitGroup
 	dozing.Go(func() { quiet.Doze(ctx) })
+	dozing.Go(func() {
+		if err := quiet.UseHugePages(ctx); err != nil {
+			o.Log.Warn("the node goes on with small pages of memory", "err", err)
+		}
+	})
 	err = node.Run(c.Context, o)
 	end()
 	dozing.Wait()

@@ -36,9 +36,11 @@ func Doze(ctx context.Context) {
 func Glance() { own.glance(time.Now()) }
 
 // own is the state of this process, which has one number of processors.
-var own process
+var own = process{busy: make(chan struct{})}
 
 type process struct {
+	busy chan struct{} // whoever waits here is told of each look that finds the process hard at work
+
 	mu      sync.Mutex // guards what is below
 	dozing  bool       // Doze runs
 	all     int        // processors that it may use
@@ -94,8 +96,14 @@ func (p *process) look(now time.Time) {
 	if !p.dozing || now.Sub(p.dozer.looked) < lookEvery/2 {
 		return
 	}
-	was := p.dozer.asleep
-	switch p.dozer.look(now, used()); {
+	was, total := p.dozer.asleep, used()
+	if total-p.dozer.last > now.Sub(p.dozer.looked)/hard {
+		select {
+		case p.busy <- struct{}{}:
+		default:
+		}
+	}
+	switch p.dozer.look(now, total); {
 	case p.dozer.asleep && !was:
 		runtime.GOMAXPROCS(1)
 	case was && !p.dozer.asleep:
@@ -115,6 +123,7 @@ func used() time.Duration {
 const (
 	lookEvery = 200 * time.Millisecond // the loops of a daemon wake it at the same moments
 	busy      = 10                     // more than a tenth of the time since the last look wakes it
+	hard      = 4                      // with more than a quarter it is hard at work
 	calm      = 10 * time.Second       // with less than calm/idle of processor time in this period it falls asleep
 	idle      = 33
 )

@@ -1,5 +1,5 @@
 // Package quiet lets an idle process sleep: its network connections do not wake the Go runtime's monitor thread (sysmon), and Doze
-// keeps it on one processor.
+// keeps it on one processor. UseHugePages spends memory on speed only when the process is busy.
 //
 // An ordinary read or write announces to the scheduler a system call that may block. In an idle process, that wakes
 // the monitor, which then stays awake for a while. This causes two of about three wake-ups for a short message. A
