@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+
+	"hive/internal/crc32c"
 )
 
 // A segment file, 0000000124.log, is a header followed by records, each at a multiple of 8 bytes. Integers are little
@@ -32,7 +34,7 @@ import (
 //	 60  4  CRC32C of nonce, position in the file, bytes 0..60, the table that follows
 //	then    CRC32C of each 64 KiB block of the data, 4 bytes each
 //	        data
-//	        zeroes up to a multiple of 8
+//	        padding up to a multiple of 8
 //
 // The data has a checksum per block, so that a part of a large record can be read and verified alone. Nodes exchange
 // records in the form in which files have them, except that the header's checksum is computed with nonce 0 and position
@@ -56,7 +58,7 @@ const (
 // castagnoli returns the table of CRC32C. crc32 creates it once and then always returns the same one.
 func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 
-func sum(b []byte) uint32 { return crc32.Checksum(b, castagnoli()) }
+func sum(b []byte) uint32 { return crc32c.Sum(b) }
 
 // errNoRecord means that bytes are not the header of a record.
 var errNoRecord = errors.New("no record here")

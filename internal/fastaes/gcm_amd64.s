@@ -113,7 +113,10 @@ GLOBL numbers<>(SB), RODATA|NOPTR, $80
 	VAESENC KEY, Z0, Z0; VAESENC KEY, Z1, Z1; VAESENC KEY, Z2, Z2; VAESENC KEY, Z3, Z3
 
 // LAST ends the encryption of four counters and adds the input, as a part of the round's key.
+// It also asks for the memory of a later turn, because the processor does not prefetch beyond a page by itself.
 #define LAST(at, z, input) \
+	PREFETCHT0  (1024+at)(SI); \
+	PREFETCHT0  (1024+at)(DI); \
 	VPXORD      input, KEY, T; \
 	VAESENCLAST T, z, z; \
 	VMOVDQU64   z, at(DI)
