@@ -154,6 +154,9 @@ func (s blockRunning) fio(ctx context.Context, b *bench, cell blockCell, long ti
 		return blockRow{}, fmt.Errorf("fio: %w\n%s", err, out)
 	}
 	after, err := cpu(s.procs)
+	if err == nil && cell.rw == "write" {
+		after, err = s.rested(ctx, after)
+	}
 	if err != nil {
 		return blockRow{}, err
 	}
@@ -162,6 +165,25 @@ func (s blockRunning) fio(ctx context.Context, b *bench, cell blockCell, long ti
 		return blockRow{}, err
 	}
 	return s.row(raw, after-before)
+}
+
+// rested waits until a server has done what it put off during a load, and returns its processor time then. Otherwise that work would
+// not be counted, and would slow the next server down.
+func (s blockRunning) rested(ctx context.Context, used time.Duration) (time.Duration, error) {
+	const window, idle, most = 400 * time.Millisecond, 20 * time.Millisecond, 25
+	for range most {
+		select {
+		case <-time.After(window):
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+		now, err := cpu(s.procs)
+		if err != nil || now-used <= idle {
+			return used, err
+		}
+		used = now
+	}
+	return used, nil
 }
 
 func (s blockRunning) row(raw []byte, spent time.Duration) (blockRow, error) {

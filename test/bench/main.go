@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,7 +63,8 @@ func main() {
 	short := flag.Bool("quick", false, "less of everything")
 	nodes := flag.String("nodes", "1,3", "sizes of the clusters")
 	tables := flag.String("tables", "cluster,iam,nbd,inguest,guests", "what to measure: cluster (with the host's limits), iam, nbd, inguest, guests")
-	servers := flag.String("servers", "", "the block servers whose names contain this")
+	servers := regexp.MustCompile("")
+	flag.TextVar(servers, "servers", servers, "the block servers whose names match this regular expression")
 	cell := flag.Duration("cell", 0, "measuring time of each row of the table cluster; 2.5s, or 0.4s with -quick")
 	steps := flag.String("steps", "", "the steps of the table cluster to measure, all by default: idle, small, medium, large, deletes (after small), proposals, failovers")
 	dir := flag.String("dir", "", "directory on the disk to measure (short: sockets lie in it); a temporary one otherwise")
@@ -70,7 +72,7 @@ func main() {
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	b := bench{rows: map[int][]row{}, plan: full, bin: *bin, dir: *dir, out: os.Stdout, only: strings.Split(*tables, ","), servers: *servers}
+	b := bench{rows: map[int][]row{}, plan: full, bin: *bin, dir: *dir, out: os.Stdout, only: strings.Split(*tables, ","), servers: servers}
 	if *steps != "" {
 		b.steps = strings.Split(*steps, ",")
 	}
@@ -106,10 +108,10 @@ type bench struct {
 	plan
 	bin, dir string
 	sizes    []int
-	rows     map[int][]row // of the table cluster, by the number of nodes
-	only     []string      // the tables to print
-	steps    []string      // of the table cluster; nil for all
-	servers  string        // part of the names of the block servers to measure
+	rows     map[int][]row  // of the table cluster, by the number of nodes
+	only     []string       // the tables to print
+	steps    []string       // of the table cluster; nil for all
+	servers  *regexp.Regexp // selects the block servers
 	out      io.Writer
 }
 

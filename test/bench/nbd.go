@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -196,7 +195,7 @@ func (b *bench) blocks(ctx context.Context) (err error) {
 		}
 	}()
 	for _, s := range blockServers {
-		if !strings.Contains(s.name, b.servers) {
+		if !b.servers.MatchString(s.name) {
 			continue
 		}
 		if program := missing(s.needs); program != "" {
