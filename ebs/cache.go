@@ -128,7 +128,7 @@ func (c *cache) write(volume uint32, p []byte, off int64) {
 // forget evicts a range of whole sectors.
 func (c *cache) forget(volume uint32, off, n int64) {
 	first, end := blocksOf(off, n)
-	if int(end-first) > c.shards[0].count() {
+	if blocks := int(end - first); blocks > slabBlocks && blocks > c.count() { // then it is quicker to look at every slot
 		c.sweep(func(k cacheKey) (drop bool) { return k.volume == volume && k.block > first && k.block+1 < end })
 		c.forgetEach(volume, off, n, first, first+1)
 		first = end - 1
@@ -187,10 +187,15 @@ func (c *cache) held() map[uint32]int64 {
 	return out
 }
 
-func (s *cacheShard) count() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.slots)
+// count returns the number of slots.
+func (c *cache) count() (n int) {
+	for i := range c.shards {
+		s := &c.shards[i]
+		s.mu.Lock()
+		n += len(s.slots)
+		s.mu.Unlock()
+	}
+	return n
 }
 
 func (s *cacheShard) bytes(i int32) []byte {

@@ -120,3 +120,30 @@ func (d device) TryWrite(p []byte, off int64) bool {
 	v.countWrite(len(p))
 	return true
 }
+
+// exclusive is the device of a volume that has one guest, on this node. The sessions of several guests must check their rights first.
+type exclusive struct{ device }
+
+var _ interface {
+	nbd.QuickFlusher
+	nbd.EarlyFlusher
+} = exclusive{}
+
+// TryFlush succeeds if a majority has synced everything already.
+func (d exclusive) TryFlush() bool {
+	if d.v.failed.Load() || !d.v.log.TrySync() {
+		return false
+	}
+	d.v.counts.Flushes.Add(time.Duration(d.v.earlySync.Swap(0)))
+	return true
+}
+
+// ClaimFlush asks the log for its prediction.
+func (d exclusive) ClaimFlush() bool { return d.v.log.ClaimSync() }
+
+// FlushEarly syncs the log's only copy.
+func (d exclusive) FlushEarly() {
+	began := time.Now()
+	d.v.log.SyncHere()
+	d.v.earlySync.Store(int64(time.Since(began)))
+}

@@ -38,7 +38,7 @@ func (m *Manager) newExport(v *volume) (*export, error) {
 	e := &export{Export: Export{Socket: path, Name: string(v.id), Size: v.size.Load()}, stop: stop, done: make(chan struct{})}
 	e.server = nbd.New(nbd.Config{
 		Exports: func() []nbd.Export {
-			e := nbd.Export{Name: string(v.id), Description: "volume " + string(v.id), Device: device{v}}
+			e := nbd.Export{Name: string(v.id), Description: "volume " + string(v.id), Device: exclusive{device{v}}}
 			same := e
 			same.Name = "" // for clients that name no export
 			return []nbd.Export{e, same}

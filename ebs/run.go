@@ -42,6 +42,9 @@ func (v *volume) run(ctx context.Context) {
 		case <-tick.C:
 		}
 		if !v.wanted() {
+			if v.dirty.Load() >= v.cfg.CheckpointAt && v.pause(ctx, streamPause) { // nothing else tells of the end of a stream
+				v.wake()
+			}
 			continue
 		}
 		more, err := v.checkpoint(ctx)
@@ -95,11 +98,20 @@ func (v *volume) wanted() bool {
 	if dirty > 0 && v.waits.any() {
 		return true // a checkpoint makes room
 	}
-	if len(v.layers) > 1 || dirty >= v.cfg.CheckpointAt || v.plainLocked() {
+	now := v.cfg.Clock()
+	if len(v.layers) > 1 || dirty >= v.dueAtLocked(now) || v.plainLocked() {
 		return true
 	}
-	now := v.cfg.Clock()
 	return dirty > 0 && (now.Sub(v.wrote) >= v.cfg.IdleAfter || now.Sub(v.since) >= 10*v.cfg.IdleAfter)
+}
+
+// dueAtLocked returns the size of the log at which a checkpoint is due. It waits longer for a stream, which would lose half of its speed
+// to it. Most streams end before that.
+func (v *volume) dueAtLocked(now time.Time) int64 {
+	if v.stream.runs(now) {
+		return v.cfg.DirtyMax / 2
+	}
+	return v.cfg.CheckpointAt
 }
 
 // settle writes the whole log into the map and releases the volume. It repeats failed attempts until ctx ends or

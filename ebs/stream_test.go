@@ -1,6 +1,10 @@
 package ebs
 
-import "testing"
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+)
 
 func TestALongSequentialWriteLeavesTheCacheToOthers(t *testing.T) {
 	r := newRig(t, 1, func(c *Config) { c.CacheBytes = 16 << 20 })
@@ -35,4 +39,33 @@ func TestALongSequentialWriteLeavesTheCacheToOthers(t *testing.T) {
 	if write(large, 500<<20); !d.TryRead(got, 500<<20) {
 		t.Error("a large write elsewhere is not in the cache")
 	}
+}
+
+func TestACheckpointWaitsForAStreamUntilHalfOfTheLogIsUsed(t *testing.T) {
+	var passed atomic.Int64
+	began := time.Now()
+	r := newRig(t, 1, func(c *Config) {
+		c.CheckpointAt, c.DirtyMax = 8<<20, 48<<20
+		c.Clock = func() time.Time { return began.Add(time.Duration(passed.Load())) }
+	})
+	id := r.volume(1, "")
+	r.attach(id, "n-a")
+	v, off := r.node("n-a").find(id).v, int64(0)
+	stream := func(mib int) {
+		t.Helper()
+		for range mib {
+			if err := v.write(t.Context(), pattern(1, 1<<20), off, false); err != nil {
+				t.Fatal(err)
+			}
+			off += 1 << 20
+		}
+	}
+	if stream(23); v.wanted() || v.dirty.Load() < 23<<20 {
+		t.Errorf("a checkpoint does not wait for the stream: the log has %d bytes", v.dirty.Load())
+	}
+	stream(1)
+	eventually(t, "a checkpoint of a stream that goes on", func() bool { return v.dirty.Load() == 0 })
+	stream(9)
+	passed.Store(int64(streamPause))
+	eventually(t, "a checkpoint after the stream", func() bool { return v.dirty.Load() == 0 })
 }

@@ -33,6 +33,9 @@ type journal interface {
 	Append(kind qlog.Kind, off, length int64, data []byte) (qlog.Position, error)
 	ReadAt(p []byte, at qlog.Position, skip int64) error
 	Sync(ctx context.Context) error
+	TrySync() bool
+	ClaimSync() bool
+	SyncHere()
 	Cut(ctx context.Context, before uint64) error
 	Change(ctx context.Context, nodes []fsm.NodeID, record func(context.Context) ([]fsm.NodeID, error)) error
 	Lost() <-chan struct{}
@@ -84,14 +87,15 @@ type volume struct {
 	log        journal
 	slog       *slog.Logger
 
-	failed atomic.Bool // err is set
-	hurry  atomic.Bool // somebody is waiting for a checkpoint
-	dirty  atomic.Int64
-	own    ownCounts
-	ahead  atomic.Int64                     // offset at which a read has reached data that was read ahead; -1: none was
-	wish   chan int64                       // offset to read ahead from
-	waits  waits                            // writes that wait for room
-	frozen atomic.Pointer[[]fsm.SnapshotID] // the marks of all layers, for callers that must not wait for the lock
+	failed    atomic.Bool // err is set
+	hurry     atomic.Bool // somebody is waiting for a checkpoint
+	dirty     atomic.Int64
+	own       ownCounts
+	earlySync atomic.Int64                     // how long the last one took, which is counted for its flush
+	ahead     atomic.Int64                     // offset at which a read has reached data that was read ahead; -1: none was
+	wish      chan int64                       // offset to read ahead from
+	waits     waits                            // writes that wait for room
+	frozen    atomic.Pointer[[]fsm.SnapshotID] // the marks of all layers, for callers that must not wait for the lock
 
 	mu        sync.Mutex // guards the fields below; held during an append, but never during another wait
 	layers    []*layer   // newest last; it takes the writes, and the others are frozen
@@ -277,12 +281,12 @@ func (v *volume) change(kind qlog.Kind, off, n int64, data []byte) error {
 	for _, f := range v.fills {
 		f.dead = f.dead || off < f.off+int64(len(f.buf)) && off+n > f.off
 	}
-	if data != nil && !v.stream.continues(off, n) {
+	v.wrote = v.cfg.Clock()
+	if data != nil && !v.stream.continues(off, n, v.wrote) {
 		v.cache.write(v.number, data, off)
 	} else {
 		v.cache.forget(v.number, off, n)
 	}
-	v.wrote = v.cfg.Clock()
 	v.account()
 	return nil
 }
@@ -337,7 +341,7 @@ func (v *volume) zero(ctx context.Context, kind qlog.Kind, off, n int64, fua boo
 	return nil
 }
 
-// begin wakes the checkpointer if a checkpoint is due.
+// begin wakes the checkpointer if a checkpoint may be due.
 func (v *volume) begin() {
 	if v.dirty.Load() >= v.cfg.CheckpointAt {
 		v.wake()

@@ -36,6 +36,7 @@ type conn struct {
 	export     Export
 	quick      Quick        // nil if the device does not implement it
 	quickFlush QuickFlusher // nil if the device does not implement it
+	earlyFlush EarlyFlusher // likewise
 	structured bool
 	allocation bool // base:allocation was chosen
 
@@ -43,6 +44,7 @@ type conn struct {
 	out    output
 	batch  []byte      // replies of the reader that are not yet sent
 	free   chan []byte // for the next batches; nil elements are not yet allocated
+	serial int         // writes and flushes in a row that came alone, up to serialAfter
 	budget budget
 	slots  chan struct{} // has one element for each request in a worker
 	work   sync.WaitGroup
@@ -103,6 +105,7 @@ func (c *conn) drain() {
 func (c *conn) start() {
 	c.quick, _ = c.export.Device.(Quick)
 	c.quickFlush, _ = c.export.Device.(QuickFlusher)
+	c.earlyFlush, _ = c.export.Device.(EarlyFlusher)
 	big := make([]byte, inputSize)
 	c.in.w = copy(big, c.in.buf[c.in.r:c.in.w])
 	c.in.r, c.in.buf = 0, big

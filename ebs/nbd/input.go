@@ -49,6 +49,9 @@ func (in *input) peek(n int) []byte { return in.buf[in.r : in.r+n] }
 
 func (in *input) skip(n int) { in.r += n }
 
+// waiting returns how many bytes are received and not yet taken.
+func (in *input) waiting() int { return in.w - in.r }
+
 // full fills p from the buffer and then directly from the connection.
 func (in *input) full(p []byte) error {
 	n := copy(p, in.buf[in.r:in.w])

@@ -56,6 +56,15 @@ type QuickFlusher interface {
 	TryFlush() bool
 }
 
+// EarlyFlusher is implemented by devices that predict flushes. It is used for a client that has sent only writes and flushes for a
+// while, each after the answer to the one before. The connection's reader then has nothing else to do, and no other thread need be woken.
+type EarlyFlusher interface {
+	// ClaimFlush reports whether a flush will probably follow the next write. If so, the device leaves its beginning to the caller.
+	ClaimFlush() bool
+	// FlushEarly tries to make all writes durable. The flush that follows reports a failure.
+	FlushEarly()
+}
+
 // Export is a device with its name and properties.
 type Export struct {
 	Name, Description string // at most 4096 bytes each, UTF-8

@@ -14,6 +14,10 @@ const (
 	// quickMax is the largest payload that the reader copies itself. With more, the requests behind it would have to
 	// wait.
 	quickMax = 1 << 20
+	// quickWriteMax is the same for writes. It is about what a socket holds: the client could not send while the reader wrote more.
+	quickWriteMax = 128 << 10
+	// serialAfter is how many requests show that a client waits for each answer. If it changes its mind, one request waits for a flush.
+	serialAfter = 16
 	// drainMax is the largest payload of a refused WRITE that is received in order to keep the connection.
 	drainMax = 256 << 20
 )
@@ -61,6 +65,7 @@ func (c *conn) request(r request) error {
 	if bad := c.check(r); bad != nil {
 		return c.refused(r, bad)
 	}
+	c.noteOrder(r)
 	switch r.Type {
 	case protocol.TRANSMISSION_TYPE_REQUEST_READ:
 		c.read(r)
@@ -78,6 +83,15 @@ func (c *conn) request(r request) error {
 		c.hand(r, nil)
 	}
 	return nil
+}
+
+// noteOrder counts a request that is a write or a flush, with no other one behind it or under way. Any other begins the count anew.
+func (c *conn) noteOrder(r request) {
+	if (r.Type == cmdFlush || r.Type == protocol.TRANSMISSION_TYPE_REQUEST_WRITE) && c.in.waiting() <= int(r.Length) && len(c.slots) == 0 {
+		c.serial = min(c.serial+1, serialAfter)
+	} else {
+		c.serial = 0
+	}
 }
 
 // check looks for errors in a request, in the order of the specification.
@@ -228,9 +242,14 @@ func (c *conn) write(r request) error {
 		if err := c.in.fill(n); err != nil {
 			return midway(err, true)
 		}
+		early := c.earlyFlush != nil && c.serial == serialAfter && c.in.waiting() == n && c.earlyFlush.ClaimFlush()
 		if c.quick.TryWrite(c.in.peek(n), r.off()) {
 			c.in.skip(n)
 			putSimple(c.extend(simpleSize), r.Handle, 0)
+			if early {
+				c.flush()
+				c.earlyFlush.FlushEarly()
+			}
 			return nil
 		}
 	}
@@ -239,7 +258,7 @@ func (c *conn) write(r request) error {
 		c.put(b)
 		return err
 	}
-	if try && n > smallMax && n <= quickMax && c.quick.TryWrite(b.p, r.off()) {
+	if try && n > smallMax && n <= quickWriteMax && c.quick.TryWrite(b.p, r.off()) {
 		c.put(b)
 		putSimple(c.extend(simpleSize), r.Handle, 0)
 		return nil

@@ -21,7 +21,7 @@ func (r *replica) room(span int) (*segment, error) {
 		return nil, err
 	}
 	fh := fileHeader{r.number + 1, nonce, r.next}
-	f, err := r.fs.Create(path.Join(r.dir, segmentName(fh.number)))
+	f, err := r.create(path.Join(r.dir, segmentName(fh.number)))
 	if err != nil {
 		return nil, r.writeError(err)
 	}

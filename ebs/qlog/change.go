@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-
-	"hive/internal/vfs"
 )
 
 // install gives the copy to an owner. When it returns, the owner's term is durable and no older session can write.
@@ -329,12 +327,7 @@ func (r *replica) cut(s *session, before uint64) error {
 		gone = r.cutTo(before)
 	}
 	r.mu.Unlock()
-	for _, seg := range gone {
-		if e := errors.Join(seg.f.Close(), r.fs.Remove(path.Join(r.dir, segmentName(seg.number)))); !vfs.IsNotExist(e) {
-			err = errors.Join(err, e)
-		}
-	}
-	if err == nil {
+	if err = errors.Join(err, r.retire(gone)); err == nil {
 		return nil
 	}
 	r.mu.Lock()
@@ -366,7 +359,7 @@ func (r *replica) dropOldHoles() {
 
 // closeFiles closes every file.
 func (r *replica) closeFiles() error {
-	var errs []error
+	errs := []error{r.dropSpares()}
 	for _, s := range r.segs {
 		errs = append(errs, s.f.Close())
 	}

@@ -16,10 +16,11 @@ type disk struct {
 	dir     string
 	reserve func(vfs.Space) int64
 
-	logs atomic.Int64 // bytes in all copies that no checkpoint contains
+	logs   atomic.Int64 // bytes in all copies that no checkpoint contains
+	spares atomic.Int32 // spare files of all copies
 
 	mu    sync.Mutex // guards the fields below
-	spare int64      // bytes above the reserve, as of asked, minus what was written since
+	free  int64      // bytes above the reserve, as of asked, minus what was written since
 	small int64      // bytes above the reserve that are for everything else, such as small objects
 	asked time.Time
 }
@@ -49,18 +50,18 @@ func (d *disk) fits(n int64, data bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
-	if d.spare -= n; d.spare-keep < asksAlways || now.Sub(d.asked) > asksEvery {
+	if d.free -= n; d.free-keep < asksAlways || now.Sub(d.asked) > asksEvery {
 		space, err := d.Space(d.dir)
 		if err != nil {
 			return fmt.Errorf("room for logs: %w", err)
 		}
 		reserve := d.reserve(space)
-		d.spare, d.small, d.asked = space.Free-reserve-n, reserve/smallShare, now
+		d.free, d.small, d.asked = space.Free-reserve-n, reserve/smallShare, now
 	}
 	if data {
 		keep += d.small
 	}
-	if d.spare < keep {
+	if d.free < keep {
 		return fmt.Errorf("the rest of the disk is not for guests' writes: %w", vfs.ErrNoSpace)
 	}
 	return nil

@@ -33,6 +33,7 @@ type replica struct {
 	mu      sync.Mutex // guards the fields below, and those of the segments
 	state   *stateFile // nil until an owner has installed a term
 	segs    []*segment // oldest first
+	spares  []spare    // oldest first
 	unnamed bool       // the directory has changed since its last sync
 	number  uint32     // highest segment number so far
 	base    uint64     // records with lower sequence numbers are no longer needed
@@ -71,7 +72,7 @@ func openReplica(r *replica) error {
 	if err != nil {
 		return fmt.Errorf("open the log of %s: %w", r.volume, err)
 	}
-	if err := r.readState(); err != nil {
+	if err := errors.Join(removeOldSpares(r.fs, r.dir, names), r.readState()); err != nil {
 		return fmt.Errorf("open the log of %s: %w", r.volume, err)
 	}
 	if err := r.readSegments(names); err != nil {

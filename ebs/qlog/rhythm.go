@@ -35,3 +35,32 @@ func (r *rhythm) flush(seq uint64) {
 
 // expects reports whether a flush will probably follow this record.
 func (r *rhythm) expects(seq uint64) bool { return seq == r.next.Load() }
+
+// ClaimSync reports whether a flush is expected behind the next record of a log without other copies. Append then begins no sync, and the
+// caller may call SyncHere. With other copies, a flush need not wait for this node's disk, so no caller should.
+func (l *Log) ClaimSync() bool {
+	return len(l.links()) == 0 && l.rhythm.next.CompareAndSwap(l.r.end(), 0)
+}
+
+// SyncHere syncs this node's copy in the caller's goroutine. After a failure the log is lost, which Sync reports.
+func (l *Log) SyncHere() {
+	seq := l.r.end() - 1
+	l.mu.Lock()
+	if seq > l.want {
+		l.wantLocked(seq)
+	}
+	l.mu.Unlock()
+	for _, k := range l.links() { // a change may have begun since the claim
+		k.nudge()
+	}
+	l.syncer.once()
+}
+
+// TrySync is Sync if that would succeed without waiting. Otherwise it reports false.
+func (l *Log) TrySync() bool {
+	seq := l.r.end() - 1
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rhythm.flush(seq)
+	return l.err == nil && l.flushed >= seq
+}

@@ -1,6 +1,12 @@
 package qlog
 
-import "testing"
+import (
+	"errors"
+	"syscall"
+	"testing"
+
+	"hive/internal/vfs"
+)
 
 // wanted returns up to which record the copies were asked to sync.
 func wanted(l *Log) uint64 {
@@ -57,6 +63,68 @@ func TestAWrongPredictionCostsOneSync(t *testing.T) {
 	}
 	if early != 1 {
 		t.Errorf("%d syncs began before their flush, want 1", early)
+	}
+	b.close(l)
+}
+
+// steadyLog has had flushes behind each of its records, which have 500 bytes.
+func steadyLog(t *testing.T, b *bed) *Log {
+	l, _ := b.owner("n-a", 1)
+	for i := range steadyAfter + 1 {
+		if l.ClaimSync() {
+			t.Fatalf("a sync can be claimed after %d flushes", i)
+		}
+		add(t, l, i, 500)
+		mustSync(t, l)
+	}
+	return l
+}
+
+func TestAClaimedSyncIsLeftToTheCaller(t *testing.T) {
+	b := newBed(t, 1)
+	l := steadyLog(t, b)
+	const records = steadyAfter + 4
+	for i := steadyAfter + 1; i < records; i++ {
+		if !l.ClaimSync() || l.ClaimSync() {
+			t.Fatalf("the sync of record %d cannot be claimed exactly once", i)
+		}
+		if seq := add(t, l, i, 500).Seq; wanted(l) == seq {
+			t.Fatal("the append has begun the sync")
+		}
+		if i == records-1 && l.TrySync() {
+			t.Fatal("a flush succeeds before any sync")
+		}
+		if l.SyncHere(); !l.TrySync() {
+			t.Fatal("a flush would wait after the sync")
+		}
+	}
+	b.lose("n-a", nil)
+	b.start("n-a")
+	l, got := b.owner("n-a", 2)
+	mustHold(t, got, 0, records, 500)
+	b.close(l)
+}
+
+func TestASyncWithOtherCopiesCannotBeClaimed(t *testing.T) {
+	b := newBed(t, 3)
+	l := steadyLog(t, b)
+	if l.ClaimSync() {
+		t.Error("the caller would wait for a disk that the majority does not need")
+	}
+	b.close(l)
+}
+
+func TestTheFlushReportsTheFailureOfAClaimedSync(t *testing.T) {
+	b := newBed(t, 1)
+	l := steadyLog(t, b)
+	if !l.ClaimSync() {
+		t.Fatal("the sync cannot be claimed")
+	}
+	b.nodes["n-a"].fs.(*vfs.Mem).FailSync("*.log", syscall.EIO)
+	add(t, l, 0, 500)
+	l.SyncHere()
+	if err := l.Sync(t.Context()); l.TrySync() || !errors.Is(err, ErrFailed) {
+		t.Errorf("a flush after a failed sync: %v", err)
 	}
 	b.close(l)
 }

@@ -16,13 +16,14 @@ type syncer struct {
 	r      *replica
 	s      *session
 	idle   time.Duration
+	quiet  *time.Timer // runs out idle after the last sync
 	wake   chan struct{}
 	want   atomic.Uint64
-	synced func(seq uint64, err error) // called after each sync; the call with an error is the last
+	synced func(seq uint64, err error) // called after each sync; an error is final
 }
 
 func newSyncer(r *replica, s *session, idle time.Duration, synced func(uint64, error)) *syncer {
-	return &syncer{r: r, s: s, idle: idle, wake: make(chan struct{}, 1), synced: synced}
+	return &syncer{r: r, s: s, idle: idle, quiet: time.NewTimer(idle), wake: make(chan struct{}, 1), synced: synced}
 }
 
 // ask requests a sync of the record seq, which is in the copy.
@@ -44,14 +45,13 @@ func (y *syncer) ask(seq uint64) {
 
 // run syncs until ctx ends, the copy fails, or the copy has a new owner.
 func (y *syncer) run(ctx context.Context) {
-	quiet := time.NewTimer(y.idle)
-	defer quiet.Stop()
+	defer y.quiet.Stop()
 	var done uint64
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-quiet.C:
+		case <-y.quiet.C:
 			if err := y.r.settle(); err != nil {
 				y.synced(0, err)
 				return
@@ -62,14 +62,19 @@ func (y *syncer) run(ctx context.Context) {
 		if y.want.Load() <= done {
 			continue
 		}
-		seq, err := y.r.sync(y.s)
-		y.synced(seq, err)
-		if err != nil {
+		var ok bool
+		if done, ok = y.once(); !ok {
 			return
 		}
-		done = seq
-		quiet.Reset(y.idle)
 	}
+}
+
+// once syncs the copy, and returns up to which record.
+func (y *syncer) once() (seq uint64, ok bool) {
+	seq, err := y.r.sync(y.s)
+	y.synced(seq, err)
+	y.quiet.Reset(y.idle)
+	return seq, err == nil
 }
 
 // server serves one owner's connection to a copy on this node.

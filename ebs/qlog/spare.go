@@ -1,0 +1,146 @@
+package qlog
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"hive/internal/vfs"
+)
+
+// A write to a new file takes fresh pages of memory and reserves blocks of the disk, which costs several times as much as copying its
+// bytes. So a copy that gets large records keeps the files that a cut has freed, and writes its next segments over them. What is left
+// of their records cannot be taken for new ones, because each segment has a nonce of its own.
+const (
+	spareSuffix = ".spare"
+	// spareRecord is the least average size of a segment's records for its file to be kept, or for the next one to be a spare. A small
+	// write to a page that has left memory must read it first, and is ten times as slow as one to a new file.
+	spareRecord = 32 << 10
+	// maxSpares limits those of a node.
+	maxSpares = 16
+	// spareFor is how long a spare is kept. After half a minute, Linux would write its pages to the disk for nothing.
+	spareFor = 20 * time.Second
+)
+
+// spare is a file that waits for a new segment.
+type spare struct {
+	name   string
+	expiry *time.Timer
+}
+
+func isSpare(name string) bool { return strings.HasSuffix(name, spareSuffix) }
+
+// streamed reports whether the segment has large records.
+func (s *segment) streamed() bool {
+	return len(s.offs) > 0 && int64(s.end) >= int64(len(s.offs))*spareRecord
+}
+
+// retire removes the files of segments that were cut, or keeps them as spares. r.syncMu is held.
+func (r *replica) retire(gone []*segment) (err error) {
+	var kept []string
+	for _, s := range gone {
+		name := path.Join(r.dir, segmentName(s.number))
+		failed := s.f.Close()
+		if s.streamed() && r.fs.admitSpare(r.size) {
+			if r.fs.Rename(name, name+spareSuffix) == nil {
+				kept = append(kept, name+spareSuffix)
+				err = errors.Join(err, failed)
+				continue
+			}
+			r.fs.spares.Add(-1) // a full disk may have no room for the name; any other cause fails the removal too
+		}
+		if failed = errors.Join(failed, r.fs.Remove(name)); !vfs.IsNotExist(failed) {
+			err = errors.Join(err, failed)
+		}
+	}
+	if len(kept) > 0 && err == nil {
+		// After a loss of power, a file must not have its old name and new bytes: it would seem to be a damaged beginning of the log.
+		err = r.fs.SyncDir(r.dir)
+	}
+	if err != nil {
+		r.fs.spares.Add(-int32(len(kept)))
+		return err // the copy fails, and its next opening removes them
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, name := range kept {
+		r.spares = append(r.spares, spare{name, time.AfterFunc(spareFor, func() { r.expire(name) })})
+	}
+	return nil
+}
+
+// create returns the file for a new segment: the newest spare if the last segment had large records, or else an empty one. r.mu is held.
+func (r *replica) create(name string) (vfs.File, error) {
+	last := len(r.spares) - 1
+	if last < 0 || len(r.segs) == 0 || !r.segs[len(r.segs)-1].streamed() {
+		return r.fs.Create(name)
+	}
+	if err := r.fs.Rename(r.spares[last].name, name); err != nil {
+		r.log.Warn("a spare file of a log copy cannot be used", "volume", r.volume, "err", err)
+		return r.fs.Create(name)
+	}
+	r.forgetSpare(last)
+	return r.fs.Open(name)
+}
+
+// forgetSpare takes one from the list. r.mu is held.
+func (r *replica) forgetSpare(i int) {
+	r.spares[i].expiry.Stop()
+	r.spares = slices.Delete(r.spares, i, i+1)
+	r.fs.spares.Add(-1)
+}
+
+// expire removes a spare, unless it has been used. Appends continue meanwhile.
+func (r *replica) expire(name string) {
+	r.syncMu.Lock() // so that the copy is not closed in between
+	defer r.syncMu.Unlock()
+	r.mu.Lock()
+	i := slices.IndexFunc(r.spares, func(s spare) bool { return s.name == name })
+	if i >= 0 {
+		r.forgetSpare(i)
+	}
+	r.mu.Unlock()
+	if i < 0 {
+		return
+	}
+	if err := r.fs.Remove(name); err != nil {
+		r.log.Warn("a spare file of a log copy stays until the node starts again", "volume", r.volume, "err", err)
+	}
+}
+
+// dropSpares removes all of them. r.mu is held.
+func (r *replica) dropSpares() (err error) {
+	for len(r.spares) > 0 {
+		err = errors.Join(err, r.fs.Remove(r.spares[0].name))
+		r.forgetSpare(0)
+	}
+	return err
+}
+
+// removeOldSpares removes those among the names in a copy's directory. They are left from a process that has crashed.
+func removeOldSpares(fsys vfs.FS, dir string, names []string) error {
+	for _, name := range names {
+		if !isSpare(name) {
+			continue
+		}
+		if err := fsys.Remove(path.Join(dir, name)); err != nil {
+			return fmt.Errorf("remove a spare file: %w", err)
+		}
+	}
+	return nil
+}
+
+// admitSpare counts one more spare, if the node may have it. It may while the disk has room for four times as much as all spares can
+// take, so that they expire before anything is refused because of them.
+func (d *disk) admitSpare(size int64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.free-d.small-shareForMaps*d.logs.Load() < 4*maxSpares*size || d.spares.Load() >= maxSpares {
+		return false
+	}
+	d.spares.Add(1)
+	return true
+}
