@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -144,7 +145,7 @@ func chooseCommand(c *cli.Context) error {
 		return cli.ShowSubcommandHelp(c)
 	}
 	hint := ""
-	if near := cli.SuggestCommand(c.Command.Subcommands, c.Args().First()); near != "" {
+	if near := cli.SuggestCommand(c.Command.Subcommands, c.Args().First()); near != "" && !strings.Contains(near, `""`) { // the library names "" when nothing is near
 		hint = " " + near
 	}
 	return usagef("there is no command %q.%s See `%s --help`", c.Args().First(), hint, helpName(c))
