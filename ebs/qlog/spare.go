@@ -93,10 +93,8 @@ func (r *replica) forgetSpare(i int) {
 	r.fs.spares.Add(-1)
 }
 
-// expire removes a spare, unless it has been used. Appends continue meanwhile.
+// expire removes a spare, unless it has been used. That can take a while, so appends and syncs continue meanwhile.
 func (r *replica) expire(name string) {
-	r.syncMu.Lock() // so that the copy is not closed in between
-	defer r.syncMu.Unlock()
 	r.mu.Lock()
 	i := slices.IndexFunc(r.spares, func(s spare) bool { return s.name == name })
 	if i >= 0 {
@@ -106,7 +104,7 @@ func (r *replica) expire(name string) {
 	if i < 0 {
 		return
 	}
-	if err := r.fs.Remove(name); err != nil {
+	if err := r.fs.Remove(name); err != nil && !vfs.IsNotExist(err) { // the whole copy may have been removed since
 		r.log.Warn("a spare file of a log copy stays until the node starts again", "volume", r.volume, "err", err)
 	}
 }
@@ -126,7 +124,7 @@ func removeOldSpares(fsys vfs.FS, dir string, names []string) error {
 		if !isSpare(name) {
 			continue
 		}
-		if err := fsys.Remove(path.Join(dir, name)); err != nil {
+		if err := fsys.Remove(path.Join(dir, name)); err != nil && !vfs.IsNotExist(err) {
 			return fmt.Errorf("remove a spare file: %w", err)
 		}
 	}
