@@ -17,8 +17,10 @@ import (
 const (
 	// guestKind has one processor, which leaves one of a small host to QEMU's I/O and the daemons.
 	guestKind = "t2.micro"
-	// guestVolumeGiB has room for the database and all the log that PostgreSQL keeps.
-	guestVolumeGiB = 2
+	// guestVolumeGiB has room for the database and all the log that PostgreSQL keeps. It is the least that permits guestIOPS.
+	guestVolumeGiB = 16
+	// The limits of a default volume, 3,000 requests and about 125 MiB a second, would be measured instead of the volume.
+	guestIOPS, guestThroughput = "8000", "2000"
 )
 
 // guestLoad is a row of the table of loads inside a guest.
@@ -167,7 +169,8 @@ func launchToolbox(ctx context.Context, l *lab, box *toolbox) (string, error) {
 	var params []string
 	for i, device := range guestDevices {
 		mapping := fmt.Sprint("BlockDeviceMapping.", i+1)
-		params = append(params, mapping+".DeviceName", device, mapping+".Ebs.VolumeSize", fmt.Sprint(guestVolumeGiB))
+		params = append(params, mapping+".DeviceName", device, mapping+".Ebs.VolumeSize", fmt.Sprint(guestVolumeGiB),
+			mapping+".Ebs.VolumeType", "gp3", mapping+".Ebs.Iops", guestIOPS, mapping+".Ebs.Throughput", guestThroughput)
 	}
 	m, err := l.launch(ctx, image.ID, params...)
 	return m.ID, err
