@@ -359,7 +359,8 @@ func (r *replica) dropOldHoles() {
 
 // closeFiles closes every file.
 func (r *replica) closeFiles() error {
-	errs := []error{r.dropSpares()}
+	r.dropSpares()
+	var errs []error
 	for _, s := range r.segs {
 		errs = append(errs, s.f.Close())
 	}

@@ -72,7 +72,8 @@ func openReplica(r *replica) error {
 	if err != nil {
 		return fmt.Errorf("open the log of %s: %w", r.volume, err)
 	}
-	if err := errors.Join(removeOldSpares(r.fs, r.dir, names), r.readState()); err != nil {
+	r.removeOldSpares(names)
+	if err := r.readState(); err != nil {
 		return fmt.Errorf("open the log of %s: %w", r.volume, err)
 	}
 	if err := r.readSegments(names); err != nil {

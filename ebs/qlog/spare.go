@@ -2,7 +2,6 @@ package qlog
 
 import (
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -101,34 +100,33 @@ func (r *replica) expire(name string) {
 		r.forgetSpare(i)
 	}
 	r.mu.Unlock()
-	if i < 0 {
-		return
-	}
-	if err := r.fs.Remove(name); err != nil && !vfs.IsNotExist(err) { // the whole copy may have been removed since
-		r.log.Warn("a spare file of a log copy stays until the node starts again", "volume", r.volume, "err", err)
+	if i >= 0 {
+		r.removeSpare(name)
 	}
 }
 
 // dropSpares removes all of them. r.mu is held.
-func (r *replica) dropSpares() (err error) {
+func (r *replica) dropSpares() {
 	for len(r.spares) > 0 {
-		err = errors.Join(err, r.fs.Remove(r.spares[0].name))
+		r.removeSpare(r.spares[0].name)
 		r.forgetSpare(0)
 	}
-	return err
 }
 
-// removeOldSpares removes those among the names in a copy's directory. They are left from a process that has crashed.
-func removeOldSpares(fsys vfs.FS, dir string, names []string) error {
+// removeOldSpares removes those among the names in the copy's directory. They are left from a process that has crashed.
+func (r *replica) removeOldSpares(names []string) {
 	for _, name := range names {
-		if !isSpare(name) {
-			continue
-		}
-		if err := fsys.Remove(path.Join(dir, name)); err != nil && !vfs.IsNotExist(err) {
-			return fmt.Errorf("remove a spare file: %w", err)
+		if isSpare(name) {
+			r.removeSpare(path.Join(r.dir, name))
 		}
 	}
-	return nil
+}
+
+// removeSpare only reports a failure, because the file has nothing that the log needs.
+func (r *replica) removeSpare(name string) {
+	if err := r.fs.Remove(name); err != nil && !vfs.IsNotExist(err) {
+		r.log.Warn("a spare file of a log copy stays until the node starts again", "volume", r.volume, "err", err)
+	}
 }
 
 // admitSpare counts one more spare, if the node may have it. It may while the disk has room for four times as much as all spares can

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"path"
 	"slices"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -152,6 +154,37 @@ func TestNoSpareStays(t *testing.T) {
 		end(b)
 		eventually(t, "no spares after "+name, func() bool { return sparesOf(t, b.nodes["n-a"]) == 0 && disk.spares.Load() == 0 })
 	}
+}
+
+func TestASpareThatCannotBeRemovedStopsNoLog(t *testing.T) {
+	b := bedForSpares(t)
+	b.stop("n-a")
+	n := b.nodes["n-a"]
+	n.fs = vfs.Hooked(n.fs, func(op vfs.Op) error {
+		if op.Name == "remove" && isSpare(op.Path) {
+			return syscall.EPERM
+		}
+		return nil
+	})
+	b.start("n-a")
+	l, _ := b.owner("n-a", 1)
+	fillAndCut(t, l, 8, largeRecord)
+	mustSync(t, l)
+	cfg := b.config("n-a", 2)
+	cfg.From = l.Flushed()
+	b.close(l)
+	b.stop("n-a")
+	b.start("n-a")
+	cfg.Store = n.store
+	l, records, err := b.tryOwner(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustHold(t, records, 7, 1, largeRecord)
+	if sparesOf(t, n) == 0 || !strings.Contains(b.said.String(), "a spare file of a log copy stays") {
+		t.Errorf("%d spares are left, and the log says: %s", sparesOf(t, n), b.said.String())
+	}
+	b.close(l)
 }
 
 func TestRecordsOverOldOnesSurviveALossOfPowerAtEveryOperation(t *testing.T) {
