@@ -203,8 +203,7 @@ func (t *plainTable) reindex(w *Writer, key string, old, now any) {
 func indexKey(value, key string) []byte { return []byte(value + "\x00" + key) }
 
 func (w *Writer) list(index string, key []byte) {
-	bucket := w.makeTable(index)
-	have := w.lookup(bucket, index, key)
+	bucket, have := w.prepare(index, key)
 	if have != nil {
 		return // the record contains the value twice
 	}
@@ -299,7 +298,7 @@ func buildIndexes(tx *bbolt.Tx, h *header, tables *sync.Map) error {
 		return fmt.Errorf("remove old indexes: %w", err)
 	}
 	h.indexes = tally{}
-	w := &Writer{View: View{tx: tx, index: h.applied, tables: tables}, header: h}
+	w := &Writer{View: View{tx: tx, index: h.applied, tables: tables}, header: h, fillings: fillings{}}
 	for _, t := range indexedTables {
 		t.reindexAll(w)
 	}

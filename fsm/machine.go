@@ -121,7 +121,8 @@ func (m *Machine) Rebuilt() bool { return m.rebuilt }
 type stateDB struct {
 	*bbolt.DB
 	// tables maps the name of each existing table to the index of the log entry that created it, or to 0.
-	tables *sync.Map
+	tables   *sync.Map
+	fillings fillings
 }
 
 // learnTables reads the names of the existing tables.
@@ -147,7 +148,7 @@ func openState(cfg Config) (db stateDB, applied uint64, err error) {
 	if err != nil {
 		return db, 0, fmt.Errorf("open state file %s: %w", cfg.Path, err)
 	}
-	db.tables = new(sync.Map)
+	db.tables, db.fillings = new(sync.Map), fillings{}
 	if err := db.learnTables(); err != nil {
 		return db, 0, errors.Join(err, db.Close())
 	}
@@ -396,17 +397,18 @@ func (m *Machine) applyAll(entries []*raft.Log, answers []any) (done int, err er
 
 // batch is a series of entries that are applied in one transaction.
 type batch struct {
-	class   Class
-	tables  *sync.Map // of the stateDB
-	entries []*raft.Log
-	answers []any
-	unfit   map[uint64]error // entries that write something no table can hold, by index
-	header  header
-	done    int
-	stop    error           // the reason for which entries[done] and the following ones are not applied
-	written map[string]bool // tables
-	log     *changeLog
-	changes []loggedChange
+	class    Class
+	tables   *sync.Map // of the stateDB
+	fillings fillings  // of the stateDB
+	entries  []*raft.Log
+	answers  []any
+	unfit    map[uint64]error // entries that write something no table can hold, by index
+	header   header
+	done     int
+	stop     error           // the reason for which entries[done] and the following ones are not applied
+	written  map[string]bool // tables
+	log      *changeLog
+	changes  []loggedChange
 }
 
 // errAgain rolls back a transaction that has to be repeated without an unfit entry.
@@ -415,7 +417,7 @@ var errAgain = errors.New("apply the batch again")
 // commit applies the batch in one transaction. It returns again when an entry turned out to be unfit after it had
 // written a part of its changes. Nothing is committed then, and the next attempt refuses that entry.
 func (b *batch) commit(db *stateDB) (again bool, err error) {
-	b.tables = db.tables
+	b.tables, b.fillings = db.tables, db.fillings
 	err = transact(db.DB, b.apply)
 	if errors.Is(err, errAgain) {
 		return true, db.learnTables() // forget the tables that the transaction had created
@@ -462,7 +464,7 @@ func (b *batch) applyOne(tx *bbolt.Tx, entry *raft.Log) (refusal, failure error)
 	if err := cmd.Check(&view); err != nil {
 		return err, nil
 	}
-	w := &Writer{View: view, header: &b.header, origin: origin, written: b.written}
+	w := &Writer{View: view, header: &b.header, origin: origin, written: b.written, fillings: b.fillings}
 	if b.class == Control {
 		w.changes = &b.changes
 	}

@@ -145,8 +145,8 @@ func (t *plainTable) put(w *Writer, key string, val any) {
 	if err != nil {
 		panic(corruptState{fmt.Errorf("encode %s/%q: %w", t.table, key, err)})
 	}
-	bucket, k := w.makeTable(t.table), []byte(key)
-	have := w.lookup(bucket, t.table, k)
+	k := []byte(key)
+	bucket, have := w.prepare(t.table, k)
 	old := t.before(have, key)
 	w.header.remove(have)
 	raw = sealValue(t.table, k, raw)

@@ -238,7 +238,7 @@ func (s *snapReader) records(tx *bbolt.Tx, table string, h *header) (string, boo
 	var bucket *bbolt.Bucket
 	if table != "" {
 		bucket = tx.Bucket([]byte(table))
-		bucket.FillPercent = 0.9
+		bucket.FillPercent = fullPages
 	}
 	for range restoreBatch {
 		tag, err := s.ReadByte()
@@ -271,7 +271,7 @@ func (s *snapReader) table(tx *bbolt.Tx, name []byte) (*bbolt.Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: table %q: %w", ErrBadSnapshot, name, err)
 	}
-	bucket.FillPercent = 0.9 // records arrive in order
+	bucket.FillPercent = fullPages // records arrive in order
 	return bucket, nil
 }
 

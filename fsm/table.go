@@ -27,11 +27,12 @@ func (v *View) Records() uint64 { return headerOf(v.tx).records }
 // Writer writes the changes of a command. It can read like a View and sees its own writes.
 type Writer struct {
 	View
-	header  *header         // the transaction's header; every write updates its count and sum
-	written map[string]bool // names of the tables that the transaction has written to
-	changes *[]loggedChange // of the transaction; nil: they are not kept
-	told    int             // number of notices that this command has recorded
-	origin  Origin          // the request that the command comes from
+	header   *header         // the transaction's header; every write updates its count and sum
+	written  map[string]bool // names of the tables that the transaction has written to
+	changes  *[]loggedChange // of the transaction; nil: they are not kept
+	told     int             // number of notices that this command has recorded
+	origin   Origin          // the request that the command comes from
+	fillings fillings        // nil: the order of new keys is not observed
 }
 
 // Table is a named map from ordered keys to records. Tables are declared as variables beside the type of their records.
@@ -73,11 +74,6 @@ func (c corruptState) Unwrap() []error { return []error{ErrStateCorrupt, c.err} 
 // restart.
 type unfitKey struct{ err error }
 
-// fullPages is how much of a page stays in it when bbolt splits it. Most keys grow, such as those of notices, versions and
-// objects named by date: the half of a page that bbolt keeps free by default would stay empty for ever. Cost: pages in the
-// middle of a table are split a little more often.
-const fullPages = 0.9
-
 // makeTable returns the bucket of a table and creates it if needed.
 func (w *Writer) makeTable(name string) *bbolt.Bucket {
 	bucket := w.table(name)
@@ -91,7 +87,6 @@ func (w *Writer) makeTable(name string) *bbolt.Bucket {
 			panic(corruptState{fmt.Errorf("table %s: %w", name, err)})
 		}
 	}
-	bucket.FillPercent = fullPages
 	return bucket
 }
 
