@@ -19,10 +19,11 @@ type diskPieces struct {
 	current uint32 // record whose header and table of checksums are in table
 	table   []byte
 	loaded  bool
-	stage   *stage // nil until a record is read around the page cache
-	payload []byte // of the current record, if it is in stage
-	whole   bool   // the last piece was a whole block,
-	sum     uint32 // and this is its checksum
+	stages  []*buffer // for records that are read around the page cache
+	stage   *buffer   // the one that has the current record
+	payload []byte    // of the current record, if it is in stage
+	whole   bool      // the last piece was a whole block,
+	sum     uint32    // and this is its checksum
 }
 
 // open starts to read bytes from..to of a shard. It returns ErrNotFound if this node does not have all of them, and
@@ -59,19 +60,47 @@ func (r *diskPieces) pinLocked(number uint32) {
 	r.pinned[number] = s
 }
 
-// Close releases the segments and the stage.
+// Close releases the segments and the stages.
 func (r *diskPieces) Close() error {
 	var errs []error
 	for _, s := range r.pinned {
 		errs = append(errs, s.drop())
 	}
-	r.d.cfg.pools.stages.put(r.stage)
-	r.pinned, r.stage, r.payload = nil, nil, nil
+	for _, stage := range r.stages {
+		r.d.cfg.pools.stages.put(stage)
+	}
+	r.pinned, r.stages, r.stage, r.payload = nil, nil, nil, nil
 	return errors.Join(errs...)
 }
 
 // Next reads and verifies the next block.
 func (r *diskPieces) Next(buf []byte) ([]byte, error) {
+	b, err := r.next(buf)
+	if err != nil || r.payload == nil {
+		return b, err
+	}
+	return buf[recordRoom:][:copy(buf[recordRoom:], b)], nil
+}
+
+// borrow is Next without its copy: the block of a streamed record stays in its stage. The caller releases the piece's buffer. At least
+// pieceHead bytes of it lie in front of the block.
+func (r *diskPieces) borrow(room int) (piece, error) {
+	buf := r.d.cfg.pools.get(room)
+	b, err := r.next(buf.b)
+	if err != nil {
+		buf.release()
+		return piece{}, err
+	}
+	if r.payload != nil {
+		buf.release()
+		buf = r.stage
+		buf.retain()
+	}
+	return piece{b, buf}, nil
+}
+
+// next returns the next block: in the stage if payload is set, and otherwise in buf.
+func (r *diskPieces) next(buf []byte) ([]byte, error) {
 	if r.pos >= r.end {
 		return nil, io.EOF
 	}
@@ -101,7 +130,7 @@ func (r *diskPieces) block(buf []byte, seq uint32, p place) ([]byte, error) {
 	}
 	block := buf[recordRoom : recordRoom+n]
 	if r.payload != nil {
-		copy(block, r.payload[i*blockSize:])
+		block = r.payload[i*blockSize:][:n]
 	} else if err := s.readFull(block, int64(p.off)+int64(head.payloadAt()+i*blockSize)); err != nil {
 		return nil, err
 	}
@@ -152,8 +181,13 @@ func (r *diskPieces) streams(seq uint32, p place) bool {
 	if !streamed(seq, p.length()) || r.pos > start || r.end < start+int64(p.length()) {
 		return false
 	}
-	if r.stage == nil {
-		r.stage = r.d.cfg.pools.stages.get()
+	for _, r.stage = range r.stages {
+		if r.stage.refs.Load() == 1 { // no block in it is borrowed
+			return true
+		}
+	}
+	if r.stage = r.d.cfg.pools.stages.get(); r.stage != nil {
+		r.stages = append(r.stages, r.stage)
 	}
 	return r.stage != nil
 }

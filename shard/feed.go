@@ -103,21 +103,33 @@ func (s *Store) feedPieces(ctx context.Context, f *feed) (err error) {
 				return ctx.Err()
 			}
 		}
-		buf := s.pools.get(f.room)
-		b, err := r.Next(buf.b)
+		p, err := s.nextPiece(r, f.room)
 		if err != nil {
-			buf.release()
 			return s.note(ctx, f.node, unexpectedEnd(err))
 		}
-		at += int64(len(b))
+		at += int64(len(p.b))
 		select {
-		case f.events <- event{feed: f, piece: piece{b, buf}}:
+		case f.events <- event{feed: f, piece: p}:
 		case <-ctx.Done():
-			buf.release()
+			p.buf.release()
 			return ctx.Err()
 		}
 	}
 	return nil
+}
+
+// nextPiece reads a piece of at most room bytes. The caller releases its buffer.
+func (s *Store) nextPiece(r Pieces, room int) (piece, error) {
+	if own, ok := r.(*diskPieces); ok {
+		return own.borrow(room)
+	}
+	buf := s.pools.get(room)
+	b, err := r.Next(buf.b)
+	if err != nil {
+		buf.release()
+		return piece{}, err
+	}
+	return piece{b, buf}, nil
 }
 
 func unexpectedEnd(err error) error {

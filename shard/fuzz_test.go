@@ -195,7 +195,7 @@ func FuzzClient(f *testing.F) {
 	var answer bytes.Buffer
 	buf := (&pools{}).get(100)
 	copy(buf.payload(100), random(1, 100))
-	if err := sendPiece(&answer, buf, buf.b[recordRoom:recordRoom+100], checksum(buf.payload(100))); err != nil {
+	if err := sendPiece(&answer, piece{buf.b[recordRoom : recordRoom+100], buf}, checksum(buf.payload(100))); err != nil {
 		f.Fatal(err)
 	}
 	f.Add(answer.Bytes(), int64(0), int64(100))

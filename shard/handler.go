@@ -126,19 +126,17 @@ func (h *handler) get(w http.ResponseWriter, path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
-	buf := h.s.pools.get(blockSize)
-	defer buf.release()
-	piece, err := p.Next(buf.b)
+	next, err := p.borrow(blockSize)
 	if err != nil {
 		return err // nothing has been sent, so the status can report the error
 	}
 	w.Header()["Content-Length"] = []string{strconv.FormatInt(g.To-g.From+piecesIn(g.From, g.To)*pieceHead, 10)}
 	w.Header()["Content-Type"] = nil
 	for {
-		if err := sendPiece(w, buf, piece, p.sumOf(piece)); err != nil {
+		if err := sendPiece(w, next, p.sumOf(next.b)); err != nil {
 			return nil // the client has closed the connection
 		}
-		piece, err = p.Next(buf.b)
+		next, err = p.borrow(blockSize)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
@@ -148,11 +146,13 @@ func (h *handler) get(w http.ResponseWriter, path string) (err error) {
 	}
 }
 
-// sendPiece writes a piece with its header, which fits into the buffer in front of it.
-func sendPiece(w io.Writer, buf *buffer, piece []byte, sum uint32) error {
-	start := cap(buf.b) - cap(piece) - pieceHead
-	b := buf.b[start : start+pieceHead+len(piece)]
-	binary.LittleEndian.PutUint32(b, uint32(len(piece)))
+// sendPiece writes a piece with its header, and releases it. The header goes into the buffer in front of the piece: in a stage, over the
+// end of the block that was sent before.
+func sendPiece(w io.Writer, p piece, sum uint32) error {
+	defer p.buf.release()
+	start := cap(p.buf.b) - cap(p.b) - pieceHead
+	b := p.buf.b[start : start+pieceHead+len(p.b)]
+	binary.LittleEndian.PutUint32(b, uint32(len(p.b)))
 	binary.LittleEndian.PutUint32(b[4:], sum)
 	_, err := w.Write(b)
 	return err

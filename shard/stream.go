@@ -11,34 +11,26 @@ import (
 // the beginning of large ones are read from memory. Nor does a short last one, which is not worth a transfer of its own.
 func streamed(seq, length uint32) bool { return seq > 0 && length >= bandSize/2 }
 
-// stage has room for a whole record that is read around the page cache.
-type stage struct{ b []byte }
-
 // maxStages bounds the memory of stages to 33 MiB. Further readers go through the page cache.
 const maxStages = 64
 
-// stages lends stages to readers.
+// stages lends stages to readers. A stage is a buffer for a whole record that is read around the page cache.
 type stages struct {
 	pool sync.Pool
 	lent atomic.Int32
 }
 
 // get returns a stage, or nil if all are in use.
-func (s *stages) get() *stage {
+func (s *stages) get() *buffer {
 	if s.lent.Add(1) > maxStages {
 		s.lent.Add(-1)
 		return nil
 	}
-	if free, ok := s.pool.Get().(*stage); ok {
-		return free
-	}
-	return &stage{make([]byte, vfs.DirectRoom(recordRoom+bandSize))}
+	return getBuffer(&s.pool, vfs.DirectRoom(bandSize))
 }
 
-// put takes back what get has returned.
-func (s *stages) put(free *stage) {
-	if free != nil {
-		s.pool.Put(free)
-		s.lent.Add(-1)
-	}
+// put takes back what get has returned. The last blocks in it may still be on their way to a client.
+func (s *stages) put(stage *buffer) {
+	stage.release()
+	s.lent.Add(-1)
 }

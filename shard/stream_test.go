@@ -95,6 +95,35 @@ func TestReadersBeyondTheStagesGoThroughThePageCache(t *testing.T) {
 	}
 }
 
+func TestABorrowedBlockOutlivesItsRecordAndItsReader(t *testing.T) {
+	d := newStreamedDisk(t)
+	r, err := d.open(testID(1), 0, 0, int64(len(d.content)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var kept []piece
+	for read := 0; read < len(d.content); read += len(kept[len(kept)-1].b) {
+		p, err := r.borrow(blockSize)
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept = append(kept, p)
+	}
+	if err := r.Close(); err != nil || d.direct["read"]/bandSize != 2 {
+		t.Fatalf("%d bytes were read around the cache: %v", d.direct["read"], err)
+	}
+	d.directRecords(t, 2*bandSize, 3*bandSize) // it would use a stage that was given back too early
+	d.directRecords(t, bandSize, 2*bandSize)
+	var got []byte
+	for _, p := range kept {
+		got = append(got, p.b...)
+		p.buf.release()
+	}
+	if !bytes.Equal(got, d.content) || d.cfg.pools.stages.lent.Load() != 0 {
+		t.Errorf("the blocks have changed, or %d stages are still lent", d.cfg.pools.stages.lent.Load())
+	}
+}
+
 func TestDamageInAStreamedRecordIsFound(t *testing.T) {
 	for name, at := range map[string]int64{"header": 30, "table": recordHeaderSize + 5, "payload": bandSize} {
 		t.Run(name, func(t *testing.T) {
