@@ -5,6 +5,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -35,27 +36,95 @@ var directBuffers = sync.Pool{New: func() any {
 // errNotDirect means that a call has to go through the page cache.
 var errNotDirect = errors.New("no direct I/O on this file")
 
-// direct runs op on a second descriptor of the file, with O_DIRECT. It opens that for each call, which costs little
-// beside a large transfer, while a store has a file open for each of its segments. It opens it through /proc, because the
-// file may have lost its name.
+// directKept is how long a file keeps its descriptor with O_DIRECT. It does not keep it for good, because a store has a file open for each
+// of its segments.
+const directKept = time.Second
+
+// directFile is the second descriptor of a file, with O_DIRECT.
+type directFile struct {
+	mu    sync.Mutex // guards what is below
+	f     *os.File   // nil while it is closed
+	users int
+	idle  *time.Timer // closes f; nil before the first use
+	ended bool        // the file was closed
+	err   error       // of closing f
+}
+
+// open returns the descriptor, or errNotDirect. The caller calls done afterwards. It opens the file through /proc, because the file may
+// have lost its name.
+func (d *directFile) open(cached *os.File) (*os.File, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.ended {
+		return nil, os.ErrClosed
+	}
+	if d.f == nil { // cached stays open, because Close waits for d.mu
+		fd, err := unix.Open("/proc/self/fd/"+strconv.Itoa(int(cached.Fd())), unix.O_RDWR|unix.O_DIRECT|unix.O_CLOEXEC, 0)
+		if err != nil {
+			return nil, errNotDirect // whatever the reason is, the descriptor that is open already can do the work
+		}
+		d.f = os.NewFile(uintptr(fd), cached.Name())
+	}
+	d.users++
+	return d.f, nil
+}
+
+// done ends a use of the descriptor.
+func (d *directFile) done() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch d.users--; {
+	case d.users > 0 || d.ended:
+	case d.idle == nil:
+		d.idle = time.AfterFunc(directKept, d.closeIdle)
+	default:
+		d.idle.Reset(directKept)
+	}
+}
+
+func (d *directFile) closeIdle() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.users == 0 {
+		d.closeLocked()
+	}
+}
+
+// end closes the descriptor for good. It returns the errors of all the times that it was closed.
+func (d *directFile) end() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.ended = true; d.idle != nil {
+		d.idle.Stop()
+	}
+	d.closeLocked()
+	return d.err
+}
+
+func (d *directFile) closeLocked() {
+	if d.f != nil {
+		d.f, d.err = nil, errors.Join(d.err, d.f.Close())
+	}
+}
+
+// direct runs op on the descriptor with O_DIRECT.
 func (o *osFile) direct(op func(fd int) (int, error)) (n int, err error) {
-	conn, err := o.f.SyscallConn()
+	f, err := o.uncached.open(o.f)
 	if err != nil {
 		return 0, err
 	}
-	control := conn.Control(func(cached uintptr) {
-		var fd int
-		if fd, err = unix.Open("/proc/self/fd/"+strconv.Itoa(int(cached)), unix.O_RDWR|unix.O_DIRECT|unix.O_CLOEXEC, 0); err != nil {
-			err = errNotDirect // whatever the reason is, the descriptor that is open already can do the work
-			return
-		}
+	defer o.uncached.done()
+	conn, err := f.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	control := conn.Control(func(fd uintptr) {
 		for err = unix.EINTR; errors.Is(err, unix.EINTR); {
-			n, err = op(fd)
+			n, err = op(int(fd))
 		}
 		if errors.Is(err, unix.EINVAL) { // some file systems accept the flag and refuse the transfer
 			err = errNotDirect
 		}
-		err = errors.Join(err, unix.Close(fd))
 	})
 	return max(n, 0), errors.Join(control, err)
 }

@@ -6,7 +6,9 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"testing"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -102,4 +104,39 @@ func cachedPages(t *testing.T, name string, size int) int {
 		t.Fatal(errno, err)
 	}
 	return len(resident) - bytes.Count(resident, []byte{0})
+}
+
+func TestTheDescriptorForDirectCallsIsClosedWhenIdleAndWithItsFile(t *testing.T) {
+	name := t.TempDir() + "/a"
+	descriptors := func() (n int) {
+		links, err := filepath.Glob("/proc/self/fd/*")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, link := range links {
+			if target, err := os.Readlink(link); err == nil && target == name {
+				n++
+			}
+		}
+		return n
+	}
+	f := write(t, vfs.OS{}, name, "content")
+	read := func() error {
+		_, err := f.ReadDirect(make([]byte, vfs.DirectRoom(4)), 0, 4)
+		return err
+	}
+	if err := errors.Join(read(), read(), read()); err != nil || descriptors() > 2 {
+		t.Fatalf("%d descriptors after three reads: %v", descriptors(), err)
+	}
+	for end := time.Now().Add(time.Minute); descriptors() != 1; time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("an idle file keeps %d descriptors", descriptors())
+		}
+	}
+	if err := errors.Join(read(), f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if err := read(); !errors.Is(err, os.ErrClosed) || descriptors() != 0 {
+		t.Errorf("a closed file has %d descriptors, and a read of it says: %v", descriptors(), err)
+	}
 }

@@ -83,7 +83,8 @@ func (OS) Space(dir string) (Space, error) {
 
 // osFile is an open file of the operating system.
 type osFile struct {
-	f *os.File
+	f        *os.File
+	uncached directFile
 
 	close sync.Once
 	err   error
@@ -122,7 +123,7 @@ func (o *osFile) Datasync() error {
 
 // Close closes the file. Further calls return the first result.
 func (o *osFile) Close() error {
-	o.close.Do(func() { o.err = o.f.Close() })
+	o.close.Do(func() { o.err = errors.Join(o.uncached.end(), o.f.Close()) })
 	return o.err
 }
 
