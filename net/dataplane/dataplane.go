@@ -228,8 +228,9 @@ func (d *Dataplane) reconcile(look bool) error {
 		}
 		errs = append(errs, s.endConnections())
 	}
-	errs = append(errs, d.removeStrays(names))
-	unopened, err := d.bridge.connect(want.Spaces, look)
+	spaces, err := d.withFormerTargets(want.Spaces, look)
+	errs = append(errs, err, d.removeStrays(names))
+	unopened, err := d.bridge.connect(spaces, look)
 	if len(unopened) > 0 {
 		err = errors.Join(err, unopenedError(unopened))
 	}
@@ -314,7 +315,10 @@ func (d *Dataplane) Plug(ctx context.Context, id fsm.InterfaceID) (tap *os.File,
 			}
 		}
 		if err == nil && d.bridge.chosen() {
-			err = d.bridge.connectOne(want.Spaces, id)
+			var spaces []vpc.Space
+			if spaces, err = d.withFormerTargets(want.Spaces, false); err == nil {
+				err = d.bridge.connectOne(spaces, id)
+			}
 		}
 		if err == nil {
 			tap, err = s.open(w.Taps[i])

@@ -9,9 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"hive/fsm"
+	"hive/net/ovs"
 )
 
 // call is an open connection through a load balancer.
@@ -100,11 +102,7 @@ func TestConnectionsEndWithTheirTargetIfTheGroupSaysSo(t *testing.T) {
 	b.change(func(g *fsm.TargetGroup) { g.Targets = b.group.Targets })
 	health(false, false)
 	b.set(fsm.EndUnhealthy, "true")
-	if calls = open(); switched { // the bridge takes what a former target sends to a guest of its node: see the limits in DESIGN.md
-		calls = slices.DeleteFunc(calls, func(c call) bool {
-			return c.target == far && strings.HasPrefix(c.LocalAddr().String(), b.clients[1].Address+":")
-		})
-	}
+	calls = open()
 	b.change(func(g *fsm.TargetGroup) { g.Targets = g.Targets[:1] })
 	b.ended("deregistered, which ends nothing, and nobody is healthy", calls, nil)
 	b.change(func(g *fsm.TargetGroup) { g.Targets = b.group.Targets })
@@ -119,4 +117,38 @@ func TestConnectionsEndWithTheirTargetIfTheGroupSaysSo(t *testing.T) {
 	b.change(func(g *fsm.TargetGroup) { g.Targets = g.Targets[:1] })
 	b.ended("deregistered from a group that hides its clients", calls, far)
 	b.readable()
+}
+
+func TestTheSwitchLeavesAFormerTargetToTheNamespaceWhileItHasConnections(t *testing.T) {
+	withOpenVSwitch(t)
+	b := newBalanced(t)
+	n, client, target := b.nodes[1], b.clients[1], b.targets[1]
+	calls := append(b.calls("tcp4", client), b.calls("udp4", client)...)
+	direct := func() bool {
+		return strings.Contains(n.flows(t, fmt.Sprintf("table=%d", ovs.DeliverTable)), "nw_dst="+target.Address+" ")
+	}
+	b.change(func(g *fsm.TargetGroup) { g.Targets = g.Targets[:1] })
+	must(t, n.reconcile(true))
+	b.ended("deregistered", calls, nil)
+
+	n.mu.Lock()
+	s := n.spaces[b.group.VPC]
+	s.targets = nil
+	n.mu.Unlock()
+	must(t, n.reconcile(true))
+	b.ended("as after a start of the daemon", calls, nil)
+	if direct() {
+		t.Error("the bridge delivers to a former target that has connections")
+	}
+
+	for _, c := range calls {
+		must(t, c.Close())
+	}
+	eventually(t, func() error { // instead of waiting for the kernel's timeouts
+		err := inside(s.ns, func() error { return netlink.ConntrackTableFlush(netlink.ConntrackTable) })
+		if err = errors.Join(err, n.reconcile(true)); err == nil && !direct() {
+			err = errors.New("the bridge does not deliver to a former target without connections")
+		}
+		return err
+	})
 }

@@ -38,8 +38,9 @@ type space struct {
 	log  *firewall                       // counts the packets for flow logs
 	flow flowCounters
 
-	bridge *bridge         // of Open vSwitch
-	twins  map[string]bool // links of guests that it connects
+	bridge  *bridge         // of Open vSwitch
+	twins   map[string]bool // links of guests that it connects
+	targets map[string]bool // links of the targets of load balancers, also former ones with connections; nil: not known yet
 
 	arrivals *arrivals
 
