@@ -69,6 +69,7 @@ func main() {
 	steps := flag.String("steps", "", "the steps of the table cluster to measure, all by default: idle, small, medium, large, deletes (after small), proposals, failovers")
 	dir := flag.String("dir", "", "directory on the disk to measure (short: sockets lie in it); a temporary one otherwise")
 	keys := flag.Int("keys", 0, "measure only a bucket with this many keys, such as 10000000")
+	objects := flag.Int("objects", 0, "small objects to write, however long that takes; 10000 or as many as can be written in 25s by default")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -81,6 +82,9 @@ func main() {
 	}
 	if *cell > 0 {
 		b.cell = *cell
+	}
+	if *objects > 0 {
+		b.objects, b.fill = *objects, 24*time.Hour
 	}
 	for _, s := range strings.Split(*nodes, ",") {
 		n, err := strconv.Atoi(s)
