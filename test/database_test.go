@@ -256,8 +256,12 @@ func (d *database) abandon() {
 	}
 	if raw, err := os.ReadFile(filepath.Join(d.path("fs"), "data", "postmaster.pid")); err == nil {
 		first, _, _ := strings.Cut(string(raw), "\n")
-		if pid, err := strconv.Atoi(first); err == nil {
-			_ = syscall.Kill(pid, syscall.SIGKILL) // its workers end with it
+		// A worker that waits for another one's lock does not notice the end of the server. An error means that they have all ended.
+		workers, _ := os.ReadFile("/proc/" + first + "/task/" + first + "/children")
+		for id := range strings.FieldsSeq(first + " " + string(workers)) {
+			if pid, err := strconv.Atoi(id); err == nil {
+				_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+			}
 		}
 	}
 	if err := d.fuse.Process.Kill(); err != nil { // whoever waits for the volume gets an error
