@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"hive/fsm"
@@ -17,6 +18,9 @@ type link struct {
 	node fsm.NodeID
 	wake chan struct{}
 	stop context.CancelFunc // ends run
+
+	resting atomic.Bool // it has sent something within restFor
+	surplus atomic.Bool // a majority had synced without this copy when it last answered
 
 	// guarded by l.mu
 	voter
@@ -237,6 +241,7 @@ func (k *link) synced(seq uint64) {
 		return
 	}
 	k.answered, k.cause = true, nil
+	k.surplus.Store(seq <= k.l.flushed)
 	k.answer(seq, k.l.want)
 	k.l.count()
 	k.l.broadcast()
@@ -262,6 +267,9 @@ func (k *link) errands() errands {
 func (k *link) stream(ctx context.Context, c *client, cursor uint64) error {
 	ping := time.NewTicker(pingEvery)
 	defer ping.Stop()
+	rest := time.NewTimer(k.l.cfg.rest)
+	defer rest.Stop()
+	defer k.resting.Store(false)
 	var buf []byte
 	out := sender{link: k, wire: c.wire, cursor: cursor}
 	for {
@@ -269,16 +277,21 @@ func (k *link) stream(ctx context.Context, c *client, cursor uint64) error {
 		if err != nil {
 			return err
 		}
-		if sent && ctx.Err() == nil && len(ping.C) == 0 {
-			continue
+		if sent && !k.resting.Swap(true) {
+			rest.Reset(k.l.cfg.rest)
 		}
-		if sent {
+		if sent && out.pressed() {
+			if ctx.Err() == nil && len(ping.C) == 0 {
+				continue
+			}
 			k.nudge()
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-k.wake:
+		case <-rest.C:
+			k.resting.Store(false)
 		case <-ping.C:
 			if err := c.wire.send(words(fPing)); err != nil {
 				return err

@@ -33,6 +33,7 @@ type Config struct {
 	Rand  io.Reader // nil: crypto/rand
 
 	retry time.Duration // longest pause between two attempts to reach a copy; 0: 1 s
+	rest  time.Duration // of links; 0: restFor
 }
 
 func (c *Config) check() error {
@@ -44,6 +45,9 @@ func (c *Config) check() error {
 	}
 	if c.retry == 0 {
 		c.retry = time.Second
+	}
+	if c.rest == 0 {
+		c.rest = restFor
 	}
 	c.From = max(c.From, 1)
 	sorted := slices.Sorted(slices.Values(c.Replicas))
@@ -133,9 +137,7 @@ func (l *Log) Append(kind Kind, off, length int64, data []byte) (Position, error
 	if l.rhythm.expects(at.Seq) {
 		l.ask(at.Seq)
 	}
-	for _, k := range l.links() {
-		k.nudge()
-	}
+	l.offer(int64(len(data)) + headerSize)
 	l.pace(int64(len(data)) + headerSize)
 	return at, nil
 }
@@ -212,12 +214,10 @@ func (l *Log) wantLocked(seq uint64) {
 
 // askAll asks every copy to sync up to seq.
 func (l *Log) askAll(seq uint64) {
-	for _, k := range l.links() {
-		k.nudge()
-	}
 	if l.self.Load() {
 		l.syncer.ask(seq)
 	}
+	l.hurry() // last, because Go runs the goroutine that was woken last first, and the way to another node is the longer one
 }
 
 // await waits until ok returns true. It calls ok under the lock.

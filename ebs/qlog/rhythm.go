@@ -50,9 +50,7 @@ func (l *Log) SyncHere() {
 		l.wantLocked(seq)
 	}
 	l.mu.Unlock()
-	for _, k := range l.links() { // a change may have begun since the claim
-		k.nudge()
-	}
+	l.hurry() // a change may have begun since the claim
 	l.syncer.once()
 }
 
