@@ -21,7 +21,7 @@ func (r *replica) room(span int) (*segment, error) {
 		return nil, err
 	}
 	fh := fileHeader{r.number + 1, nonce, r.next}
-	f, err := r.create(path.Join(r.dir, segmentName(fh.number)))
+	f, reused, err := r.create(path.Join(r.dir, segmentName(fh.number)))
 	if err != nil {
 		return nil, r.writeError(err)
 	}
@@ -29,7 +29,7 @@ func (r *replica) room(span int) (*segment, error) {
 	if _, err := f.WriteAt(fh.bytes(), 0); err != nil { // writes are tried again on a full disk, and must not leave empty files each time
 		return nil, errors.Join(r.writeError(err), f.Close(), r.fs.Remove(path.Join(r.dir, segmentName(fh.number))))
 	}
-	s := &segment{fileHeader: fh, f: f, end: recordsAt, edits: 1}
+	s := &segment{fileHeader: fh, f: f, end: recordsAt, edits: 1, reused: reused}
 	r.segs = append(r.segs, s)
 	r.publish()
 	return s, nil
@@ -66,6 +66,9 @@ func (r *replica) fits(k kinds, n int64) error {
 	return nil
 }
 
+// copyMax is the most data that is copied behind its header, because that costs less than a write of two parts.
+const copyMax = 8 << 10
+
 // appendOne appends one record for the owner on this node, at the end and under the owner's term. head has room for the
 // header, its table and small data. Large data is written directly from the caller's buffer.
 func (r *replica) appendOne(s *session, h header, data, head []byte) (Position, error) {
@@ -90,16 +93,11 @@ func (r *replica) appendOne(s *session, h header, data, head []byte) (Position, 
 	head = head[:h.dataAt()]
 	h.put(head, data)
 	h.stamp(head, seg.nonce, seg.end)
-	if len(data) <= blockSize {
+	if len(data) <= copyMax {
 		head, data = append(head, data...), nil
 	}
-	if _, err := seg.f.WriteAt(head, int64(seg.end)); err != nil {
+	if err := seg.write(head, data); err != nil {
 		return Position{}, r.writeError(err)
-	}
-	if len(data) > 0 {
-		if _, err := seg.f.WriteAt(data, int64(seg.end)+int64(h.dataAt())); err != nil {
-			return Position{}, r.writeError(err)
-		}
 	}
 	at := Position{h.seq, seg.number, seg.end, h.data}
 	r.appended(seg, &h)
@@ -181,7 +179,7 @@ func (r *replica) appendSome(headers []header, b []byte) (n, size int, err error
 		headers[i].stamp(b[size:], seg.nonce, seg.end+uint32(size))
 		n, size = n+1, size+span
 	}
-	if _, err := seg.f.WriteAt(b[:size], int64(seg.end)); err != nil {
+	if err := seg.write(b[:size], nil); err != nil {
 		return 0, 0, r.writeError(err)
 	}
 	for i := range headers[:n] {

@@ -15,8 +15,8 @@ import (
 // of their records cannot be taken for new ones, because each segment has a nonce of its own.
 const (
 	spareSuffix = ".spare"
-	// spareRecord is the least average size of a segment's records for its file to be kept, or for the next one to be a spare. A small
-	// write to a page that has left memory must read it first, and is ten times as slow as one to a new file.
+	// spareRecord is the least average size of a segment's records for its file to be kept, or for the next one to be a spare. Small
+	// records gain nothing by it, because they take few fresh pages.
 	spareRecord = 32 << 10
 	// maxSpares limits those of a node.
 	maxSpares = 16
@@ -72,17 +72,17 @@ func (r *replica) retire(gone []*segment) (err error) {
 }
 
 // create returns the file for a new segment: the newest spare if the last segment had large records, or else an empty one. r.mu is held.
-func (r *replica) create(name string) (vfs.File, error) {
-	last := len(r.spares) - 1
-	if last < 0 || len(r.segs) == 0 || !r.segs[len(r.segs)-1].streamed() {
-		return r.fs.Create(name)
-	}
-	if err := r.fs.Rename(r.spares[last].name, name); err != nil {
+func (r *replica) create(name string) (f vfs.File, reused bool, err error) {
+	if last := len(r.spares) - 1; last >= 0 && len(r.segs) > 0 && r.segs[len(r.segs)-1].streamed() {
+		if err = r.fs.Rename(r.spares[last].name, name); err == nil {
+			r.forgetSpare(last)
+			f, err = r.fs.Open(name)
+			return f, true, err
+		}
 		r.log.Warn("a spare file of a log copy cannot be used", "volume", r.volume, "err", err)
-		return r.fs.Create(name)
 	}
-	r.forgetSpare(last)
-	return r.fs.Open(name)
+	f, err = r.fs.Create(name)
+	return f, false, err
 }
 
 // forgetSpare takes one from the list. r.mu is held.

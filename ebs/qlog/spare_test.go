@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -81,6 +82,37 @@ func TestLargeRecordsAreWrittenOverTheFilesOfACut(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustHold(t, records, 4, 4, largeRecord)
+	b.close(l)
+}
+
+func TestAWriteToAReusedFileEndsWithAPage(t *testing.T) {
+	b := bedForSpares(t)
+	var end atomic.Int64
+	b.stop("n-a")
+	b.nodes["n-a"].fs = vfs.Hooked(b.nodes["n-a"].fs, func(op vfs.Op) error {
+		if op.Name == "write" && strings.HasSuffix(op.Path, ".log") {
+			end.Store(op.Off + int64(op.Len))
+		}
+		return nil
+	})
+	b.start("n-a")
+	l, _ := b.owner("n-a", 1)
+	if fillAndCut(t, l, 8, largeRecord); end.Load()%pageSize == 0 {
+		t.Error("a write to a new file has zeroes behind it")
+	}
+	sizes := []int{largeRecord, 100, copyMax + 8}
+	var all []Position
+	for i, size := range sizes {
+		if all = append(all, add(t, l, i, size)); end.Load()%pageSize != 0 {
+			t.Errorf("the write of %d bytes ends at %d", size, end.Load())
+		}
+	}
+	for i, size := range sizes {
+		got := make([]byte, size)
+		if err := l.ReadAt(got, all[i], 0); err != nil || !bytes.Equal(got, content(i, size)) {
+			t.Errorf("record %d differs, or: %v", i, err)
+		}
+	}
 	b.close(l)
 }
 

@@ -38,6 +38,9 @@ func TestDirectAndCachedCallsSeeTheSameBytes(t *testing.T) {
 			if i%3 == 1 {
 				put = f.WriteAt
 			}
+			if i%4 == 2 {
+				put = func(p []byte, off int64) (int, error) { return f.WriteParts([][]byte{p[:n/3], nil, p[n/3:]}, off) }
+			}
 			if got, err := put(b, int64(len(want))); got != n || err != nil {
 				t.Fatalf("write %d: %d of %d bytes, %v", i, got, n, err)
 			}

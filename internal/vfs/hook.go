@@ -111,6 +111,17 @@ func (f hookedFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.File.WriteAt(p, off)
 }
 
+func (f hookedFile) WriteParts(parts [][]byte, off int64) (int, error) {
+	n := 0
+	for _, p := range parts {
+		n += len(p)
+	}
+	if err := f.h.before(Op{"write", f.name, off, n, false}); err != nil {
+		return 0, err
+	}
+	return f.File.WriteParts(parts, off)
+}
+
 func (f hookedFile) ReadDirect(buf []byte, off int64, n int) ([]byte, error) {
 	if err := f.h.before(Op{"read", f.name, off, n, true}); err != nil {
 		return nil, err

@@ -300,6 +300,10 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.n.data.write(p, int(off)), nil
 }
 
+func (f *memFile) WriteParts(parts [][]byte, off int64) (int, error) {
+	return f.WriteAt(slices.Concat(parts...), off)
+}
+
 func (f *memFile) WriteDirect(p []byte, off int64) (int, error) { return f.WriteAt(p, off) }
 
 func (f *memFile) ReadDirect(buf []byte, off int64, n int) ([]byte, error) {

@@ -80,6 +80,12 @@ func (f meteredFile) WriteAt(p []byte, off int64) (int, error) {
 	return n, f.on.saw(err)
 }
 
+func (f meteredFile) WriteParts(parts [][]byte, off int64) (int, error) {
+	n, err := f.File.WriteParts(parts, off)
+	f.on.m.Moved(0, n)
+	return n, f.on.saw(err)
+}
+
 func (f meteredFile) ReadDirect(buf []byte, off int64, n int) ([]byte, error) {
 	b, err := f.File.ReadDirect(buf, off, n)
 	f.on.m.Moved(len(b), 0)

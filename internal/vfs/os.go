@@ -97,6 +97,31 @@ func (o *osFile) WriteAt(p []byte, off int64) (int, error) {
 	return n, noSpace(err)
 }
 
+func (o *osFile) WriteParts(parts [][]byte, off int64) (done int, err error) {
+	conn, err := o.f.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	control := conn.Control(func(fd uintptr) {
+		for err = unix.EINTR; errors.Is(err, unix.EINTR); {
+			done, err = unix.Pwritev(int(fd), parts, off)
+		}
+	})
+	if err := errors.Join(control, err); err != nil {
+		return 0, noSpace(&os.PathError{Op: "write", Path: o.f.Name(), Err: err})
+	}
+	at := 0
+	for _, p := range parts { // after a short write, WriteAt does the rest or tells why it cannot be done
+		if at += len(p); at > done {
+			n, err := o.WriteAt(p[len(p)-(at-done):], off+int64(done))
+			if done += n; err != nil {
+				return done, err
+			}
+		}
+	}
+	return done, nil
+}
+
 func (o *osFile) Truncate(size int64) error { return noSpace(o.f.Truncate(size)) }
 
 func (o *osFile) Size() (int64, error) {

@@ -35,6 +35,8 @@ type File interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
+	// WriteParts is WriteAt for bytes that lie in several places (pwritev(2)).
+	WriteParts(parts [][]byte, off int64) (int, error)
 	// WriteDirect is WriteAt for many bytes that should not fill the page cache. It waits for the disk, but the bytes
 	// are durable only after Datasync.
 	WriteDirect(p []byte, off int64) (int, error)

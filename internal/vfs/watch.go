@@ -179,6 +179,10 @@ func (f watchedFile) WriteAt(p []byte, off int64) (int, error) {
 	return watched(&f.w.changes, func() (int, error) { return f.File.WriteAt(p, off) })
 }
 
+func (f watchedFile) WriteParts(parts [][]byte, off int64) (int, error) {
+	return watched(&f.w.changes, func() (int, error) { return f.File.WriteParts(parts, off) })
+}
+
 func (f watchedFile) ReadDirect(buf []byte, off int64, n int) ([]byte, error) {
 	return watched(&f.w.reads, func() ([]byte, error) { return f.File.ReadDirect(buf, off, n) })
 }
