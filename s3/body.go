@@ -169,6 +169,17 @@ type hashingReader struct {
 	extra hash.Hash
 	read  int64
 	err   error
+	lent  bool // md5 reads the caller's buffers later
+}
+
+// Borrow implements shard.Borrower.
+func (r *hashingReader) Borrow() { r.lent = r.md5 != nil }
+
+// Return implements shard.Borrower.
+func (r *hashingReader) Return(n int64) {
+	if r.lent {
+		r.md5.Return(n)
+	}
 }
 
 func (r *hashingReader) Read(p []byte) (int, error) {
@@ -180,7 +191,9 @@ func (r *hashingReader) Read(p []byte) (int, error) {
 	}
 	n, err := r.fill(p)
 	r.read += int64(n)
-	if r.md5 != nil {
+	if r.lent {
+		r.md5.Lend(p[:n])
+	} else if r.md5 != nil {
 		r.md5.Write(p[:n])
 	}
 	if r.extra != nil {
@@ -201,19 +214,21 @@ func (r *hashingReader) Read(p []byte) (int, error) {
 		r.err = err
 	}
 	if r.err != nil && r.err != io.EOF { //nolint:errorlint // set above
-		return 0, r.err // without the last bytes, so that no reader can overlook the error
+		r.Return(r.read) // the caller knows of fewer bytes
+		return 0, r.err  // without the last bytes, so that no reader can overlook the error
 	}
 	return n, r.err
 }
 
-func (r *hashingReader) fill(p []byte) (int, error) {
-	if err := r.ctx.Err(); err != nil {
-		return 0, err
+// fill reads once. It fills a lent buffer, because short pieces would shorten the turns of all digests.
+func (r *hashingReader) fill(p []byte) (n int, err error) {
+	for err = r.ctx.Err(); err == nil && n < len(p); err = r.ctx.Err() {
+		more, err := r.body.Read(p[n:])
+		if n += more; err != nil || n == len(p) || !r.lent {
+			return n, err
+		}
 	}
-	if len(p) == 0 {
-		return 0, nil
-	}
-	return r.body.Read(p)
+	return n, err
 }
 
 // end reads the end of the body. A body that fails its own verification returns an error there.

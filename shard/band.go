@@ -10,9 +10,12 @@ type band struct {
 	final bool
 	bufs  []*buffer
 	sums  [][]uint32
+	src   *source
+	end   int64 // of its bytes in the body
 }
 
 func (g *band) release() {
+	g.src.reclaim(g.end)
 	for _, b := range g.bufs {
 		b.release()
 	}
@@ -31,7 +34,7 @@ type encoder struct {
 // next reads and encodes the band with that number.
 func (e *encoder) next(seq uint32) (*band, error) {
 	width := e.shape.k + e.shape.m
-	g := &band{seq: seq, bufs: make([]*buffer, width), sums: make([][]uint32, width)}
+	g := &band{src: e.src, seq: seq, bufs: make([]*buffer, width), sums: make([][]uint32, width)}
 	room := bandSize
 	if e.shape.size >= 0 {
 		room = e.shape.payload(seq)
@@ -43,7 +46,7 @@ func (e *encoder) next(seq uint32) (*band, error) {
 		g.sums[j] = sums[j*count : j*count : (j+1)*count]
 	}
 	err := e.stripes(g, count)
-	if err == nil {
+	if g.end = e.src.taken; err == nil {
 		err = e.finish(g)
 	}
 	if err != nil {

@@ -6,6 +6,15 @@ import (
 	"io"
 )
 
+// Borrower is a body that can go on to read the bytes that it has delivered, instead of copying them.
+type Borrower interface {
+	io.Reader
+	// Borrow is called before the first Read, if the caller changes no delivered byte before Return.
+	Borrow()
+	// Return says that the first n delivered bytes may change when it has returned.
+	Return(n int64)
+}
+
 // source reads the body of a write. It detects a body that is shorter or longer than announced. It also detects the
 // error with which a self-verifying body ends instead of io.EOF.
 type source struct {
@@ -14,6 +23,22 @@ type source struct {
 	ahead [1]byte
 	has   bool // ahead contains a byte
 	ended bool
+	lent  Borrower // r, if it borrows
+}
+
+// lend lets the body borrow the bands. The size is known, so every byte stays where it was read to.
+func (s *source) lend() {
+	if b, ok := s.r.(Borrower); ok {
+		s.lent = b
+		b.Borrow()
+	}
+}
+
+// reclaim ends the loan of the first n bytes.
+func (s *source) reclaim(n int64) {
+	if s.lent != nil {
+		s.lent.Return(n)
+	}
 }
 
 // errLength means that the body does not have the announced length.

@@ -56,6 +56,9 @@ func (s *Store) write(ctx context.Context, w *writer, r io.Reader) (Ref, []Owed,
 		return Ref{}, nil, fmt.Errorf("wait for memory: %w", err)
 	}
 	defer s.memory.Release(weight)
+	if w.size > 0 {
+		w.enc.src.lend()
+	}
 	owed, err := w.run(ctx)
 	if err != nil {
 		w.abandon()
@@ -118,6 +121,7 @@ func (w *writer) run(ctx context.Context) ([]Owed, error) {
 			w.ref.Size = w.enc.shape.size
 		}
 		if sent != nil {
+			w.enc.src.reclaim(sent.g.end) // that takes a while, in which the band travels
 			err = errors.Join(err, sent.wait(ctx))
 			sent.g.release()
 		}

@@ -25,6 +25,7 @@ const (
 // Hasher hashes the messages of its digests together.
 type Hasher struct {
 	kernel kernel // nil if the processor has none
+	single bool   // the kernel hashes single messages too
 	rings  sync.Pool
 
 	mu      sync.Mutex // guards what is below, and the fields of the digests that say so
@@ -38,21 +39,32 @@ func New() *Hasher {
 	h := &Hasher{rings: sync.Pool{New: func() any { return new([backlogSize]byte) }}}
 	h.turned.L = &h.mu
 	if all := kernels(); len(all) > 0 {
-		h.kernel = all[0]
+		h.kernel, h.single = all[0], all[0].beatsScalar()
 	}
 	return h
+}
+
+// hash hashes the first n bytes of each lane, which are whole blocks.
+func (h *Hasher) hash(taken []lane, n int) {
+	if len(taken) == 1 && !h.single {
+		taken[0].of.state.write(taken[0].blocks[:n])
+		return
+	}
+	h.kernel.hash(taken, n)
 }
 
 // Digest is the MD5 of one message. It is for one goroutine, and must be closed.
 type Digest struct {
 	h     *Hasher
 	state state // of the bytes up to hashed; it belongs to whoever has set busy
-
-	// ring has the backlog: byte i of the message is at i modulo its size. It is nil while bytes are hashed at once.
+	lags  bool  // it has a backlog; otherwise bytes are hashed at once
+	// ring has the bytes that Write has added to the backlog: byte i of the message is at i modulo its size. It is nil until there are any.
 	ring *[backlogSize]byte
+	tail []byte // the incomplete block behind the backlog
 
 	// Hasher.mu guards the fields below.
-	hashed, written int64
+	backlog         [][]byte // whole blocks
+	hashed, written int64    // written is the end of the backlog
 	busy            bool
 }
 
@@ -67,23 +79,74 @@ func (h *Hasher) Begin() *Digest {
 // Write appends p to the message. It never fails.
 func (d *Digest) Write(p []byte) (int, error) {
 	size := len(p)
-	if d.ring == nil {
+	if !d.lags {
 		p = d.hashOrLag(p)
+	}
+	if len(p) > 0 && d.ring == nil {
+		d.ring = d.h.rings.Get().(*[backlogSize]byte) //nolint:forcetypeassert // the pool has nothing else
 	}
 	for len(p) > 0 {
 		at := int(d.written % backlogSize)
-		n := min(len(p), backlogSize-at, turn)
-		d.catchUp(int64(backlogSize - n))
-		copy(d.ring[at:], p[:n])
-		d.h.mu.Lock()
-		d.written += int64(n)
-		d.h.mu.Unlock()
-		p = p[n:]
+		n := min(len(d.tail)+len(p), backlogSize-at, turn)
+		d.catchUp(d.written + int64(n) - backlogSize)
+		room := d.ring[at : at+n]
+		old := copy(room, d.tail)
+		p = p[copy(room[old:], p):]
+		d.tail = nil
+		d.enqueue(room)
 	}
 	return size, nil
 }
 
-// hashOrLag hashes p at once if the digest is the only one, because the copy into a backlog would gain nothing. Otherwise it
+// Lend is Write without a copy. The bytes of p must not change until Return or Close. Long pieces are hashed faster than short ones.
+func (d *Digest) Lend(p []byte) {
+	if !d.lags {
+		p = d.hashOrLag(p)
+	}
+	if len(d.tail) > 0 {
+		n := min(len(p), md5.BlockSize-len(d.tail))
+		d.enqueue(slices.Concat(d.tail, p[:n]))
+		p = p[n:]
+	}
+	if len(p) > 0 {
+		d.enqueue(p)
+	}
+}
+
+// Return ends the loan of the first n bytes of the message.
+func (d *Digest) Return(n int64) {
+	if !d.lags {
+		return
+	}
+	if n > d.written {
+		d.tail = slices.Clone(d.tail)
+	}
+	d.catchUp(min(n, d.written))
+}
+
+// enqueue adds the whole blocks of p to the backlog, and makes the rest the tail.
+func (d *Digest) enqueue(p []byte) {
+	n := len(p) &^ (md5.BlockSize - 1)
+	if d.tail = p[n:]; n == 0 {
+		return
+	}
+	d.h.mu.Lock()
+	defer d.h.mu.Unlock()
+	d.written += int64(n)
+	if last := len(d.backlog) - 1; last >= 0 && follows(p[:n], d.backlog[last]) {
+		d.backlog[last] = d.backlog[last][:len(d.backlog[last])+n]
+	} else {
+		d.backlog = append(d.backlog, p[:n])
+	}
+}
+
+// follows reports whether p lies directly behind before, in the same array.
+func follows(p, before []byte) bool {
+	behind := before[len(before):cap(before)]
+	return len(behind) >= len(p) && &behind[0] == &p[0]
+}
+
+// hashOrLag hashes p at once if the digest is the only one, because a backlog would gain nothing. Otherwise it
 // gives the digest a backlog, and returns the bytes for it.
 func (d *Digest) hashOrLag(p []byte) []byte {
 	h := d.h
@@ -95,12 +158,16 @@ func (d *Digest) hashOrLag(p []byte) []byte {
 	}
 	h.mu.Lock()
 	if h.kernel != nil && h.open > 1 && len(h.lagging) < maxBacklogs {
-		d.ring = h.rings.Get().(*[backlogSize]byte) //nolint:forcetypeassert // the pool has nothing else
-		h.lagging = append(h.lagging, d)
+		d.lags, h.lagging = true, append(h.lagging, d)
 	}
 	h.mu.Unlock()
-	if d.ring != nil {
+	if d.lags {
 		return p
+	}
+	for len(p) >= md5.BlockSize { // in turns, because nothing can interrupt assembly
+		n := min(len(p), turn) &^ (md5.BlockSize - 1)
+		h.hash([]lane{{d, p}}, n)
+		d.written, p = d.written+int64(n), p[n:]
 	}
 	d.hashNow(p)
 	return nil
@@ -113,12 +180,12 @@ func (d *Digest) hashNow(p []byte) {
 	d.hashed = d.written
 }
 
-// catchUp hashes until at most so many bytes are left in the backlog. That is no less than a block but for one byte.
-func (d *Digest) catchUp(left int64) {
+// catchUp hashes the backlog up to a position in the message.
+func (d *Digest) catchUp(to int64) {
 	h := d.h
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for d.written-d.hashed > left {
+	for d.hashed < to {
 		if d.busy {
 			h.turned.Wait()
 		} else {
@@ -127,11 +194,12 @@ func (d *Digest) catchUp(left int64) {
 	}
 }
 
-// readyLocked returns the whole blocks at the beginning of the backlog, for one turn.
+// readyLocked returns the beginning of the backlog, for one turn.
 func (d *Digest) readyLocked() []byte {
-	at := d.hashed % backlogSize
-	n := min(d.written-d.hashed, backlogSize-at, turn)
-	return d.ring[at : at+n&^(md5.BlockSize-1)]
+	if len(d.backlog) == 0 {
+		return nil
+	}
+	return d.backlog[0][:min(len(d.backlog[0]), turn)]
 }
 
 // turnLocked hashes a part of the backlog of first, and as much of the longest other ones. It unlocks h.mu meanwhile.
@@ -149,24 +217,28 @@ func (h *Hasher) turnLocked(first *Digest) {
 		l.of.busy = true
 	}
 	h.mu.Unlock()
-	h.kernel.hash(taken, n)
+	h.hash(taken, n)
 	h.mu.Lock()
 	for _, l := range taken {
-		l.of.busy, l.of.hashed = false, l.of.hashed+int64(n)
+		d := l.of
+		d.busy, d.hashed = false, d.hashed+int64(n)
+		if d.backlog[0] = d.backlog[0][n:]; len(d.backlog[0]) == 0 {
+			d.backlog = d.backlog[1:]
+		}
 	}
 	h.turned.Broadcast()
 }
 
 // Sum returns the MD5 of what was written. The later it is called, the more of the work other digests have done.
 func (d *Digest) Sum() []byte {
-	if d.ring != nil {
-		d.catchUp(md5.BlockSize - 1)
+	if d.lags {
+		d.catchUp(d.written)
 		d.leave()
 	}
 	return d.state.sum()
 }
 
-// leave gives the backlog up, and hashes what is left of it if that is less than a block.
+// leave gives the backlog up. If that is empty, it hashes the tail.
 func (d *Digest) leave() {
 	h := d.h
 	h.mu.Lock()
@@ -175,17 +247,18 @@ func (d *Digest) leave() {
 	}
 	h.lagging = slices.DeleteFunc(h.lagging, func(other *Digest) bool { return other == d })
 	h.mu.Unlock()
-	if left := d.written - d.hashed; left < md5.BlockSize {
-		d.state.write(d.ring[d.hashed%backlogSize:][:left])
-		d.hashed = d.written
+	if len(d.backlog) == 0 {
+		d.hashNow(d.tail)
 	}
-	h.rings.Put(d.ring)
-	d.ring = nil
+	if d.ring != nil {
+		h.rings.Put(d.ring)
+	}
+	d.lags, d.ring, d.tail, d.backlog = false, nil, nil, nil
 }
 
 // Close releases the digest's memory. The digest cannot be used afterwards.
 func (d *Digest) Close() {
-	if d.ring != nil {
+	if d.lags {
 		d.leave()
 	}
 	d.h.mu.Lock()

@@ -5,21 +5,24 @@ import (
 	"crypto/md5"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 )
 
-// eachKernel runs a test with each kernel of this processor, and without any.
+// eachKernel runs a test with each kernel of this processor, for single messages too or not, and without any.
 func eachKernel(t *testing.T, test func(*testing.T, *Hasher)) {
 	for i, k := range append(kernels(), nil) {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			h := New()
-			h.kernel = k
-			test(t, h)
-			if h.open != 0 || len(h.lagging) != 0 {
-				t.Errorf("%d digests are still open, and %d have a backlog", h.open, len(h.lagging))
-			}
-		})
+		for _, single := range slices.Compact([]bool{false, k != nil}) {
+			t.Run(fmt.Sprint(i, single), func(t *testing.T) {
+				h := New()
+				h.kernel, h.single = k, single
+				test(t, h)
+				if h.open != 0 || len(h.lagging) != 0 {
+					t.Errorf("%d digests are still open, and %d have a backlog", h.open, len(h.lagging))
+				}
+			})
+		}
 	}
 }
 
@@ -33,17 +36,22 @@ func noise(n int) []byte {
 type upload struct {
 	d           *Digest
 	whole, rest []byte
+	lends       bool
+	lent        [][]byte // the pieces that were not returned yet
+	returned    int64
 }
 
 func newUpload(h *Hasher, r *rand.Rand, data []byte) *upload {
 	whole := data[r.IntN(1000):][:r.IntN([]int{1, 200, 3 * turn, 3 * backlogSize}[r.IntN(4)])]
-	return &upload{h.Begin(), whole, whole}
+	return &upload{d: h.Begin(), whole: whole, rest: whole, lends: r.IntN(2) == 0}
 }
 
 // step writes a piece, and reports whether the upload goes on. Some are given up, and some ask for their sum on the way.
 func (u *upload) step(t *testing.T, r *rand.Rand) bool {
 	n := min(len(u.rest), r.IntN([]int{2, 130, turn, 5 * turn}[r.IntN(4)]))
-	if written, err := u.d.Write(u.rest[:n]); written != n || err != nil {
+	if u.lends {
+		u.lend(slices.Clone(u.rest[:n]), r)
+	} else if written, err := u.d.Write(u.rest[:n]); written != n || err != nil {
 		t.Errorf("wrote %d of %d bytes: %v", written, n, err)
 	}
 	u.rest = u.rest[n:]
@@ -58,6 +66,17 @@ func (u *upload) step(t *testing.T, r *rand.Rand) bool {
 		return false
 	}
 	return true
+}
+
+// lend lends a piece, and spoils some of the oldest ones after their return.
+func (u *upload) lend(p []byte, r *rand.Rand) {
+	u.d.Lend(p[:len(p)/3])
+	u.d.Lend(p[len(p)/3:])
+	for u.lent = append(u.lent, p); len(u.lent) > 0 && r.IntN(2) == 0; u.lent = u.lent[1:] {
+		u.returned += int64(len(u.lent[0]))
+		u.d.Return(u.returned)
+		clear(u.lent[0])
+	}
 }
 
 func TestInterleavedMessagesHaveTheirOwnSums(t *testing.T) {
@@ -127,7 +146,7 @@ func BenchmarkUploads(b *testing.B) {
 		for _, count := range []int{1, 2, 4, lanes} {
 			b.Run(fmt.Sprintf("kernel=%d/uploads=%d", i, count), func(b *testing.B) {
 				h := New()
-				h.kernel = k
+				h.kernel, h.single = k, k != nil && k.beatsScalar()
 				all := make([]*Digest, count)
 				for i := range all {
 					all[i] = h.Begin()

@@ -5,6 +5,7 @@ import (
 	"encoding"
 	"encoding/binary"
 	"hash"
+	"time"
 )
 
 // state is a digest of crypto/md5, which hashes single messages and their ends. A kernel gets at its four words through the form
@@ -68,10 +69,6 @@ type lane struct {
 
 // hash hashes the first n bytes of each lane.
 func (k kernel) hash(taken []lane, n int) {
-	if len(taken) == 1 {
-		taken[0].of.state.write(taken[0].blocks[:n])
-		return
-	}
 	var s states
 	var from [lanes]*byte
 	for i := range from {
@@ -84,4 +81,19 @@ func (k kernel) hash(taken []lane, n int) {
 	for i, l := range taken {
 		l.of.state.store(&s, i, n)
 	}
+}
+
+// beatsScalar reports whether the kernel hashes a single message faster than crypto/md5 does. A step of AVX-512 waits for fewer
+// instructions, but some processors take two cycles for each of them. So both are timed, which takes about 0.2 ms.
+func (k kernel) beatsScalar() bool {
+	d, blocks := &Digest{state: newState()}, make([]byte, 16<<10)
+	vector, scalar := time.Hour, time.Hour
+	for range 4 { // the shortest of these was probably not interrupted
+		begun := time.Now()
+		k.hash([]lane{{d, blocks}}, len(blocks))
+		between := time.Now()
+		d.state.write(blocks)
+		vector, scalar = min(vector, between.Sub(begun)), min(scalar, time.Since(between))
+	}
+	return vector < scalar
 }
