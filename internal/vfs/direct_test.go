@@ -131,8 +131,10 @@ func TestTheDescriptorForDirectCallsIsClosedWhenIdleAndWithItsFile(t *testing.T)
 	if err := errors.Join(read(), read(), read()); err != nil || descriptors() > 2 {
 		t.Fatalf("%d descriptors after three reads: %v", descriptors(), err)
 	}
-	for end := time.Now().Add(time.Minute); descriptors() != 1; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
+	for look, end := time.Tick(50*time.Millisecond), time.After(time.Minute); descriptors() != 1; {
+		select {
+		case <-look:
+		case <-end:
 			t.Fatalf("an idle file keeps %d descriptors", descriptors())
 		}
 	}
