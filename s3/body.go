@@ -13,6 +13,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/s3/multimd5"
+	"hive/shard"
 )
 
 const (
@@ -171,6 +172,8 @@ type hashingReader struct {
 	err   error
 	lent  bool // md5 reads the caller's buffers later
 }
+
+var _ shard.Borrower = (*hashingReader)(nil)
 
 // Borrow implements shard.Borrower.
 func (r *hashingReader) Borrow() { r.lent = r.md5 != nil }

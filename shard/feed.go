@@ -103,7 +103,7 @@ func (s *Store) feedPieces(ctx context.Context, f *feed) (err error) {
 				return ctx.Err()
 			}
 		}
-		p, err := s.nextPiece(r, f.room)
+		p, err := s.nextPiece(r, f.room, f.get.To-at)
 		if err != nil {
 			return s.note(ctx, f.node, unexpectedEnd(err))
 		}
@@ -118,9 +118,10 @@ func (s *Store) feedPieces(ctx context.Context, f *feed) (err error) {
 	return nil
 }
 
-// nextPiece reads a piece of at most room bytes. The caller releases its buffer.
-func (s *Store) nextPiece(r Pieces, room int) (piece, error) {
-	if own, ok := r.(*diskPieces); ok {
+// nextPiece reads at most room of the bytes that are left. The caller releases the piece's buffer. The last blocks are copied, because they
+// may wait for a slow client after r is closed, and their stage would no longer count towards maxStages.
+func (s *Store) nextPiece(r Pieces, room int, left int64) (piece, error) {
+	if own, ok := r.(*diskPieces); ok && left > readAhead*blockSize {
 		return own.borrow(room)
 	}
 	buf := s.pools.get(room)

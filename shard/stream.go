@@ -29,7 +29,7 @@ func (s *stages) get() *buffer {
 	return getBuffer(&s.pool, vfs.DirectRoom(bandSize))
 }
 
-// put takes back what get has returned. The last blocks in it may still be on their way to a client.
+// put takes back what get has returned. After a read that has ended early, blocks in it may still be borrowed.
 func (s *stages) put(stage *buffer) {
 	stage.release()
 	s.lent.Add(-1)

@@ -124,6 +124,29 @@ func TestABorrowedBlockOutlivesItsRecordAndItsReader(t *testing.T) {
 	}
 }
 
+func TestTheBlocksThatWaitAtTheEndOfAFeedKeepNoStage(t *testing.T) {
+	d := newStreamedDisk(t)
+	const end = 3 * bandSize
+	r, err := d.open(testID(1), 0, 0, end)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &Store{pools: d.cfg.pools}
+	for at := 0; at < end; at += blockSize {
+		p, err := s.nextPiece(r, blockSize, int64(end-at))
+		if err != nil || !bytes.Equal(p.b, d.content[at:at+blockSize]) {
+			t.Fatalf("the block at %d differs, or: %v", at, err)
+		}
+		if want := at >= bandSize && at < end-readAhead*blockSize; (p.buf == r.stage) != want {
+			t.Errorf("the block at %d is in a stage: %v", at, !want)
+		}
+		p.buf.release()
+	}
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestDamageInAStreamedRecordIsFound(t *testing.T) {
 	for name, at := range map[string]int64{"header": 30, "table": recordHeaderSize + 5, "payload": bandSize} {
 		t.Run(name, func(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 const (
 	spareSuffix = ".spare"
 	// spareRecord is the least average size of a segment's records for its file to be kept, or for the next one to be a spare. Small
-	// records gain nothing by it, because they take few fresh pages.
+	// records take few fresh pages.
 	spareRecord = 32 << 10
 	// maxSpares limits those of a node.
 	maxSpares = 16
