@@ -108,6 +108,7 @@ func (g *Group) beaten(l *live, node fsm.NodeID, reached bool) {
 	}
 	if reached {
 		l.unwell.Delete(node)
+		l.resend(node)
 	} else if l.isMember(node) { // the last heartbeat may fail after the node was removed
 		l.unwell.Store(node, struct{}{})
 	}

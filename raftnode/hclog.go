@@ -13,7 +13,7 @@ import (
 )
 
 // hclogger is a slog.Logger in hclog's clothes, for hashicorp/raft. raft's Info lines are about its own
-// working (states, pipelines, snapshots): they are logged as Debug, and so are its Debug lines; its Warn
+// working (states, snapshots): they are logged as Debug, and so are its Debug lines; its Warn
 // lines are Info; its Error lines, most of them about peers that do not answer, are Warn once a minute.
 type hclogger struct {
 	log  *slog.Logger

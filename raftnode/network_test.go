@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,9 @@ type network struct {
 	cut   map[[2]fsm.NodeID]bool
 	hung  map[fsm.NodeID]chan struct{} // closed when the node goes on
 	conns map[*link]struct{}
+	// The next losses writes that contain doomed fail.
+	doomed []byte
+	losses int
 }
 
 func newNetwork() *network {
@@ -63,7 +67,32 @@ func (l *link) Write(p []byte) (int, error) {
 	if err := l.pass(1); err != nil {
 		return 0, err
 	}
+	if l.net.loses(p) {
+		return 0, errors.Join(errCut, l.Close())
+	}
 	return l.Conn.Write(p)
+}
+
+// lose breaks the connections of the next count messages that contain text. left tells how many are still to come.
+func (n *network) lose(text string, count int) (left func() int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.doomed, n.losses = []byte(text), count
+	return func() int {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return n.losses
+	}
+}
+
+func (n *network) loses(message []byte) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.losses == 0 || !bytes.Contains(message, n.doomed) {
+		return false
+	}
+	n.losses--
+	return true
 }
 
 func (l *link) SetDeadline(t time.Time) error {

@@ -21,6 +21,9 @@ import (
 // sent a notice when that is not the last one. When it refuses the notice, it lacks entries. raft sends them with the next new
 // entry, or after its CommitTimeout, so the leader appends a void one. That is why CommitTimeout may be long: raft would wake up
 // for each follower of each group.
+//
+// raft does not repeat a failed send before then either. If no majority has the entries, no notice reveals that, and the inbox
+// appends nothing new while it waits for them. So the first heartbeat that a follower answers after a failure causes a void entry too.
 
 // unknownCommit is the answer of a node of a version that does not say which entry it knows to be committed.
 const unknownCommit = ^uint64(0)
@@ -30,6 +33,7 @@ type lagging struct {
 	told    time.Time // when it was last sent a notice because of a heartbeat
 	refused uint64    // the leader's last entry when the follower last refused one
 	knows   uint64    // the last entry that it knows to be committed, as far as the leader knows
+	missed  bool      // the last entries did not reach it, and raft was not yet asked to send them again
 }
 
 // lags is a leader's memory of all followers.
@@ -123,8 +127,20 @@ func (g *Group) tellAgain(l *live, node fsm.NodeID) {
 		return
 	}
 	if l.notify(g.cfg.Node, node, term, &last) == refused && l.lags.stuck(node, l.raft.LastIndex()) {
-		l.raft.ApplyLog(raft.Log{Extensions: encodeTag(proposalID{}, noTerm)}, 0) // whether it is committed matters to nobody
+		l.appendVoid()
 	}
+}
+
+// resend has raft repeat a failed send to node, which answers heartbeats.
+func (l *live) resend(node fsm.NodeID) {
+	if l.lags.takeMissed(node) {
+		l.wg.Go(l.appendVoid) // it may wait for the disk, and a heartbeat must not
+	}
+}
+
+// appendVoid makes raft send each follower what it lacks.
+func (l *live) appendVoid() {
+	l.raft.ApplyLog(raft.Log{Extensions: encodeTag(proposalID{}, noTerm)}, 0) // whether it is committed matters to nobody
 }
 
 // noTerm is one that no entry is in: what is proposed for it is void.
@@ -167,6 +183,27 @@ func (g *lags) stuck(node fsm.NodeID, last uint64) bool {
 	lag.refused = last
 	g.setLocked(node, lag)
 	return stuck
+}
+
+// sent notes whether raft's entries have reached node.
+func (g *lags) sent(node fsm.NodeID, reached bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if lag := g.of[node]; lag.missed == reached {
+		lag.missed = !reached
+		g.setLocked(node, lag)
+	}
+}
+
+// takeMissed tells whether the last entries did not reach node, once for each failure.
+func (g *lags) takeMissed(node fsm.NodeID) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	lag := g.of[node]
+	missed := lag.missed
+	lag.missed = false
+	g.setLocked(node, lag)
+	return missed
 }
 
 func (g *lags) setLocked(node fsm.NodeID, lag lagging) {

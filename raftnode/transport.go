@@ -121,6 +121,7 @@ type transport struct {
 	terms    *termGate
 	disk     *disk
 	marks    *marks
+	lags     *lags
 	hearing  *hearing
 	silence  *tick.Alarm // each heartbeat puts it off
 	settled  <-chan struct{}
@@ -137,7 +138,7 @@ func newTransport(s *streams, g *Group, l *live) *transport {
 			Stream: s, MaxPool: maxPool, Timeout: s.cfg.Timing.RPC, Logger: newHclog(s.cfg.Log),
 			MsgpackUseNewTimeFormat: true,
 		}),
-		terms: &g.store.terms, disk: g.disk, marks: g.marks, hearing: &l.hearing, silence: tick.NewAlarm(), settled: l.settled,
+		terms: &g.store.terms, disk: g.disk, marks: g.marks, lags: &l.lags, hearing: &l.hearing, silence: tick.NewAlarm(), settled: l.settled,
 		tasks: &l.wg, received: make(chan raft.RPC),
 	}
 }
@@ -312,10 +313,16 @@ func (t *transport) maySend(to raft.ServerID) error {
 // AppendEntries is raft's: entries and heartbeats.
 func (t *transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if !isHeartbeat(req) {
-		return t.send(id, to, req, resp)
+		return t.replicated(id, t.send(id, to, req, resp))
 	}
 	err := t.beat(id, to, req, resp)
 	t.beaten(fsm.NodeID(id), err == nil || isOtherTerm(err))
+	return err
+}
+
+// replicated passes on the result of sending entries or a snapshot. raft gives up after a failure, so the leader must know of it.
+func (t *transport) replicated(id raft.ServerID, err error) error {
+	t.lags.sent(fsm.NodeID(id), err == nil)
 	return err
 }
 
@@ -360,13 +367,13 @@ func (t *transport) send(id raft.ServerID, to raft.ServerAddress, req *raft.Appe
 // InstallSnapshot is raft's.
 func (t *transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	if err := t.maySend(id); err != nil {
-		return err
+		return t.replicated(id, err)
 	}
 	err := t.NetworkTransport.InstallSnapshot(id, to, req, resp, data)
 	if err == nil && resp.Success {
 		t.marks.raise(fsm.NodeID(id), mark{req.Term, req.LastLogIndex})
 	}
-	return err
+	return t.replicated(id, err)
 }
 
 // RequestVote is raft's.
@@ -389,66 +396,11 @@ func (t *transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req 
 	return t.NetworkTransport.RequestPreVote(id, to, req, resp)
 }
 
-// AppendEntriesPipeline is raft's.
-func (t *transport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
-	if err := t.maySend(id); err != nil {
-		return nil, err
-	}
-	inner, err := t.NetworkTransport.AppendEntriesPipeline(id, to)
-	if err != nil {
-		return nil, err
-	}
-	p := &pipeline{AppendPipeline: inner, of: t, to: id, answered: make(chan raft.AppendFuture), closed: make(chan struct{})}
-	t.tasks.Go(p.note)
-	return p, nil
+// AppendEntriesPipeline is refused. raft's pipeline sends one batch each time it is woken, and leaves the rest of a burst to its
+// CommitTimeout. Without it raft sends until the follower has everything.
+func (t *transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// pipeline is raft's with the additions of transport.
-type pipeline struct {
-	raft.AppendPipeline
-	of       *transport
-	to       raft.ServerID
-	answered chan raft.AppendFuture
-	once     sync.Once
-	closed   chan struct{}
-}
-
-// AppendEntries is raft's.
-func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	if err := p.of.maySend(p.to); err != nil {
-		return nil, err
-	}
-	return p.AppendPipeline.AppendEntries(req, resp)
-}
-
-// Consumer gives raft the answers.
-func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answered }
-
-// note sees the answers before raft does.
-func (p *pipeline) note() {
-	for {
-		var f raft.AppendFuture
-		select {
-		case f = <-p.AppendPipeline.Consumer():
-		case <-p.closed:
-			return
-		}
-		if f.Error() == nil && f.Response().Success {
-			p.of.marks.raise(fsm.NodeID(p.to), markOf(f.Request()))
-		}
-		select {
-		case p.answered <- f:
-		case <-p.closed:
-			return
-		}
-	}
-}
-
-// Close is raft's.
-func (p *pipeline) Close() error {
-	p.once.Do(func() { close(p.closed) })
-	return p.AppendPipeline.Close()
-}
-
-// maxPool is how many idle connections are kept to a node: heartbeats, votes, probes and commit notices.
+// maxPool is how many idle connections are kept to a node: entries, heartbeats, votes, probes and commit notices.
 const maxPool = 4
