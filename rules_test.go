@@ -155,7 +155,7 @@ var rooms = []room{
 	{"hive/fsm", "hive/internal/boltfile", "go.etcd.io/bbolt/... github.com/hashicorp/raft github.com/fxamacker/cbor/v2",
 		"the one truth must be a pure function of the log: nothing of ours but the reader of its file may reach it, so nothing can surprise it"},
 	{"hive/raftnode", "hive/fsm hive/internal/boltfile hive/internal/stack hive/internal/tick hive/internal/vfs",
-		"github.com/hashicorp/... go.etcd.io/bbolt/... github.com/fxamacker/cbor/v2",
+		"github.com/hashicorp/... go.etcd.io/bbolt/... github.com/fxamacker/cbor/v2 github.com/klauspost/compress/s2",
 		"a Raft group carries commands and knows no service"},
 	{"hive/gossip/...", "hive/fsm hive/internal/quiet hive/internal/tick", "github.com/hashicorp/... github.com/fxamacker/cbor/v2 golang.org/x/net/... github.com/miekg/dns",
 		"gossip says who seems alive; it must not be able to decide anything"},

@@ -64,7 +64,7 @@ func NoticesAfter(v *View, place uint64, most int) (first uint64, out []Noticed)
 		if len(out) == most {
 			break
 		}
-		out = append(out, n)
+		out = append(out, n.whole())
 	}
 	return first, out
 }

@@ -10,6 +10,9 @@ type Origin struct {
 	Account AccountID   `cbor:"3,keyasint,omitempty"` // the caller's account; "" for anonymous requests
 	IP      string      `cbor:"4,keyasint,omitempty"`
 	Call    *AuditEvent `cbor:"5,keyasint,omitempty"` // the call's audit event, without the answer
+	// Level is the cluster's level, if that is above the first release's. An index group has no other way to know which records all
+	// members can read.
+	Level int `cbor:"6,keyasint,omitempty"`
 }
 
 type originKey struct{}

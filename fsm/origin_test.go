@@ -23,9 +23,16 @@ func goldenOrigin(t testing.TB) *Origin {
 
 func TestGoldenBytesOfAnOriginStay(t *testing.T) {
 	o := goldenOrigin(t)
+	checkOrigin(t, o, "origin.hex")
+	o.Level = 2
+	checkOrigin(t, o, "origin-level.hex")
 	if field := zeroField(reflect.ValueOf(o).Elem()); field != "" {
 		t.Errorf("the example does not fill %s", field)
 	}
+}
+
+func checkOrigin(t *testing.T, o *Origin, file string) {
+	t.Helper()
 	cmd := token(1)
 	data, err := EncodeEntry(cmd, o)
 	if err != nil {
@@ -35,7 +42,7 @@ func TestGoldenBytesOfAnOriginStay(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(back, cmd) || !reflect.DeepEqual(&origin, o) {
 		t.Fatalf("decoded %+v from %+v: %v", back, origin, err)
 	}
-	checkGolden(t, filepath.Join("testdata", "origin.hex"), hex.EncodeToString(data))
+	checkGolden(t, filepath.Join("testdata", file), hex.EncodeToString(data))
 }
 
 // A command about an object carries no audit event, because its index group has no audit trail.

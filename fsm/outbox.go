@@ -39,7 +39,20 @@ func noticeAt(n uint64) noticeKey {
 	return noticeKey(raw[:])
 }
 
-var notices = Table[noticeKey, Noticed]{Name: "notice"}
+// keptNotice is a notice as it is stored.
+type keptNotice struct {
+	Noticed
+	Object *objectFacts `cbor:"12,keyasint,omitempty"` // set in the short form of a notice about an object
+}
+
+func (k *keptNotice) whole() Noticed {
+	if k.Object == nil {
+		return k.Noticed
+	}
+	return k.Object.expand(k.Noticed)
+}
+
+var notices = Table[noticeKey, keptNotice]{Name: "notice"}
 
 // Notices returns the notices of commands after an index of the log, in order. It returns max of them, and more if
 // needed to complete the last command.
@@ -49,7 +62,7 @@ func Notices(v *View, after uint64, max int) []Noticed {
 		if len(out) >= max && n.Index != out[len(out)-1].Index {
 			break
 		}
-		out = append(out, n)
+		out = append(out, n.whole())
 	}
 	return out
 }
@@ -92,10 +105,12 @@ func lastPlace(v *View) uint64 {
 }
 
 // tell adds a notice of the present command to the outbox.
-func (w *Writer) tell(n Notice) {
+func (w *Writer) tell(n Notice) { w.keep(n, nil) }
+
+func (w *Writer) keep(n Notice, object *objectFacts) {
 	place := lastPlace(&w.View) + 1
 	n.Time = w.time
-	notices.Put(w, noticeAt(place), Noticed{Index: w.index, Seq: w.told, Notice: n})
+	notices.Put(w, noticeAt(place), keptNotice{Noticed{Index: w.index, Seq: w.told, Notice: n}, object})
 	w.told++
 	old := firstPlace(&w.View)
 	for end := min(oldestKept(&w.View, place), old+maxTrimmed); old < end; old++ {

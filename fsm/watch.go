@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -224,41 +222,6 @@ func watchBucketConfig(w *Writer, key BucketConfigKey, old, now *BucketConfig) {
 	}
 	name, _, _ := key.Split()
 	w.tellChange("aws.s3", "Bucket Configuration", either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
-}
-
-// The following functions record the notices about objects. Tables call their Watch for every change of a record, but
-// a version that moves between Objects and Versions is not news.
-
-func tellCreated(w *Writer, id ObjectID, o *Object) {
-	w.tellObject(id, o, "Object Created", map[string]string{"object.size#": number(o.Size), "object.etag": o.ETag(), "reason": w.origin.Op})
-}
-
-func tellDeleted(w *Writer, id ObjectID, o *Object, how string) {
-	w.tellObject(id, o, "Object Deleted", map[string]string{"deletion-type": how, "reason": "DeleteObject"})
-}
-
-func tellTagged(w *Writer, id ObjectID, o *Object) {
-	detail := "Object Tags Added"
-	if len(o.Tags) == 0 {
-		detail = "Object Tags Deleted"
-	}
-	w.tellObject(id, o, detail, map[string]string{"object.etag": o.ETag()})
-}
-
-func (w *Writer) tellObject(id ObjectID, o *Object, what string, detail map[string]string) {
-	bucket, key := id.Split()
-	gate, ok := Gates.Get(&w.View, bucket)
-	if !ok {
-		return // the bucket and its gate are gone: there is no owner to notify
-	}
-	maps.Copy(detail, map[string]string{
-		"version": "0", "bucket.name": string(bucket), "object.key": key, "object.sequencer": fmt.Sprintf("%016X", w.index),
-		"request-id": w.origin.Request, "requester": string(w.origin.Account), "source-ip-address": w.origin.IP,
-	})
-	if gate.Versioning != Unversioned {
-		detail["object.version-id"] = o.Shown()
-	}
-	w.tell(Notice{Source: "aws.s3", DetailType: what, Account: gate.Owner, Resources: []string{"arn:aws:s3:::" + string(bucket)}, Detail: detail})
 }
 
 func watchMember(w *Writer, id NodeID, old, now *Member) {

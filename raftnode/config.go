@@ -36,7 +36,10 @@ type Config struct {
 	// reaches itself; nil means that only.
 	Alive func(fsm.NodeID) bool
 	// Admit refuses log entries that some nodes could not read; nil admits all.
-	Admit     func(entry []byte) error
+	Admit func(entry []byte) error
+	// Upgraded tells, without waiting, that no member will run an older version again. Only then does the group write formats that the first
+	// release cannot read. nil means never.
+	Upgraded  func() bool
 	Log       *slog.Logger
 	Timing    Timing
 	Snapshots Snapshots
@@ -70,6 +73,9 @@ type Snapshots struct {
 }
 
 func (c *Config) defaults() {
+	if c.Upgraded == nil {
+		c.Upgraded = func() bool { return false }
+	}
 	if c.FS == nil {
 		c.FS = vfs.OS{}
 	}

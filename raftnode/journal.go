@@ -47,7 +47,9 @@ type journalFile struct {
 
 const (
 	journalBlock = 4096
-	journalLimit = 4 << 20
+	journalLimit = 1 << 20
+	// journalRead is how much of a file is read at a start. Files of other versions may be larger than journalLimit.
+	journalRead = 4 << 20
 	// journalGrowth is what a file grows by. It is filled with zeros, for the file system syncs no more than the data when blocks
 	// are written that were written before.
 	journalGrowth = 256 << 10
@@ -142,14 +144,7 @@ func (j *journal) put(entries []raft.Log) error {
 func appendFrame(b []byte, turn uint64, entries []raft.Log) []byte {
 	b = append(b, make([]byte, frameHead)...)
 	for i := range entries {
-		l := &entries[i]
-		b = binary.BigEndian.AppendUint64(b, l.Term)
-		b = binary.BigEndian.AppendUint64(b, uint64(l.AppendedAt.Unix()))
-		b = binary.BigEndian.AppendUint32(b, uint32(l.AppendedAt.Nanosecond()))
-		b = append(b, byte(l.Type))
-		b = binary.BigEndian.AppendUint32(b, uint32(len(l.Data)))
-		b = binary.BigEndian.AppendUint32(b, uint32(len(l.Extensions)))
-		b = append(append(b, l.Data...), l.Extensions...)
+		b = appendEntry(b, &entries[i])
 	}
 	body := b[frameHead:]
 	binary.BigEndian.PutUint64(b, turn)
@@ -159,6 +154,16 @@ func appendFrame(b []byte, turn uint64, entries []raft.Log) []byte {
 	binary.BigEndian.PutUint32(b[24:], crc32.Checksum(body, castagnoli))
 	binary.BigEndian.PutUint32(b[frameHead-4:], crc32.Checksum(b[:frameHead-4], castagnoli))
 	return append(b, make([]byte, blocks(len(b))-int64(len(b)))...)
+}
+
+func appendEntry(b []byte, l *raft.Log) []byte {
+	b = binary.BigEndian.AppendUint64(b, l.Term)
+	b = binary.BigEndian.AppendUint64(b, uint64(l.AppendedAt.Unix()))
+	b = binary.BigEndian.AppendUint32(b, uint32(l.AppendedAt.Nanosecond()))
+	b = append(b, byte(l.Type))
+	b = binary.BigEndian.AppendUint32(b, uint32(len(l.Data)))
+	b = binary.BigEndian.AppendUint32(b, uint32(len(l.Extensions)))
+	return append(append(b, l.Data...), l.Extensions...)
 }
 
 // frame is a frame's head.
@@ -183,8 +188,13 @@ func (f frame) entries(b []byte) (out []raft.Log, whole bool) {
 	if uint64(len(b)) < uint64(f.length) || crc32.Checksum(b[:f.length], castagnoli) != f.check {
 		return nil, false
 	}
-	b = b[:f.length]
-	for index := f.first; len(b) >= entryHead; index++ {
+	out, whole = parseEntries(b[:f.length], f.first)
+	return out, whole && len(out) == int(f.count)
+}
+
+// parseEntries reads what appendEntry has written, and tells whether that was all of b. The entries share the memory of b.
+func parseEntries(b []byte, first uint64) (out []raft.Log, whole bool) {
+	for index := first; len(b) >= entryHead; index++ {
 		data, ext := uint64(binary.BigEndian.Uint32(b[21:])), uint64(binary.BigEndian.Uint32(b[25:]))
 		if uint64(len(b)-entryHead) < data+ext {
 			return nil, false
@@ -197,7 +207,7 @@ func (f frame) entries(b []byte) (out []raft.Log, whole bool) {
 		l.Data, l.Extensions, b = b[:data:data], b[data:data+ext:data+ext], b[data+ext:]
 		out = append(out, l)
 	}
-	return out, len(b) == 0 && len(out) == int(f.count)
+	return out, len(b) == 0
 }
 
 // recovered is what a journal had when it was opened.
@@ -216,7 +226,7 @@ func (j *journal) recover(moved uint64) (r recovered, err error) {
 	}
 	for turn := moved + 1; turn <= moved+2; turn++ {
 		f := j.files[turn%2]
-		raw := make([]byte, min(f.size, j.limit))
+		raw := make([]byte, min(f.size, journalRead))
 		if _, err := f.ReadAt(raw, 0); err != nil && !errors.Is(err, io.EOF) {
 			return r, err
 		}

@@ -78,7 +78,10 @@ type plate struct {
 	bolt    *ram
 	fs      *vfs.Mem
 	journal bool // of the marker
-	full    int  // how many syncs of the journal find no room
+	packs   bool // of the marker
+	// upgraded allows packs.
+	upgraded bool
+	full     int // how many syncs of the journal find no room
 }
 
 func newPlate() *plate {
@@ -89,6 +92,7 @@ func newPlate() *plate {
 func (p *plate) crash(torn *rand.Rand) *plate {
 	return &plate{
 		bolt: &ram{logs: maps.Clone(p.bolt.logs), conf: maps.Clone(p.bolt.conf)}, fs: p.fs.CrashClone(torn), journal: p.journal,
+		packs: p.packs, upgraded: p.upgraded,
 	}
 }
 
@@ -107,12 +111,35 @@ func (p *plate) open(before func()) (*logStore, error) {
 	}), ".")
 	s.journal.limit = 16 * journalBlock
 	s.disk = newDisk(time.Hour, func(error) {})
-	s.announce = func(journal bool) error {
+	s.announce = func(form logForm) error {
 		before()
-		p.journal = journal
+		p.journal, p.packs = form.journal, form.packs
 		return nil
 	}
+	s.upgraded = func() bool { return p.upgraded }
 	return s, s.load(p.journal)
+}
+
+// inBolt is the log without the journal. Without packs it is read as the first release does: one entry from each record.
+func (p *plate) inBolt(t *testing.T) (out []raft.Log) {
+	t.Helper()
+	for _, index := range slices.Sorted(maps.Keys(p.bolt.logs)) {
+		record := p.bolt.logs[index]
+		entries := []raft.Log{record}
+		if p.packs {
+			var err error
+			if entries, err = unpack(&record); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for i, l := range entries {
+			if err := unseal(index+uint64(i), &l); err != nil {
+				t.Fatal(err)
+			}
+			out = append(out, l)
+		}
+	}
+	return out
 }
 
 // content is the log as raft reads it.
@@ -208,7 +235,7 @@ func draw(r *rand.Rand, have []raft.Log, term uint64) change {
 
 func TestLogSurvivesALossOfPowerAtEveryMoment(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(10) {
+	for seed := range uint64(16) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(seed, 1))
@@ -219,6 +246,9 @@ func TestLogSurvivesALossOfPowerAtEveryMoment(t *testing.T) {
 				s, err := p.open(func() {})
 				if err != nil {
 					t.Fatalf("refused: %v", err)
+				}
+				if len(s.bolt.spans) > 0 && !p.packs {
+					t.Fatal("the log has packs, and its marker does not say so")
 				}
 				got := content(t, s)
 				if !slices.ContainsFunc(may, func(want []raft.Log) bool { return sameLog(got, want) }) {
@@ -245,6 +275,7 @@ func TestLogSurvivesALossOfPowerAtEveryMoment(t *testing.T) {
 				if r.IntN(20) == 0 {
 					term++
 				}
+				p.upgraded = seed >= 6 && step >= 20
 				c := draw(r, have, term)
 				may = append([][]raft.Log{have}, c.results...)
 				if r.IntN(10) == 0 {
@@ -285,8 +316,10 @@ func TestLogSurvivesALossOfPowerAtEveryMoment(t *testing.T) {
 					if p.journal {
 						t.Fatal("the journal is not empty after a clean end")
 					}
-					old := content(t, &logStore{bolt: p.bolt}) // as the first release reads it
-					if !sameLog(old, have) {
+					if p.packs && !p.upgraded {
+						t.Fatal("the marker has packs before the upgrade")
+					}
+					if old := p.inBolt(t); !sameLog(old, have) {
 						t.Fatalf("bolt has %d entries of %d", len(old), len(have))
 					}
 					may = [][]raft.Log{have}

@@ -15,7 +15,7 @@ import (
 	"hive/internal/vfs"
 )
 
-// An append goes into the journal and into memory. bolt gets the entries later, thousands in one transaction:
+// An append goes into the journal and into memory. bolt gets the entries later, many in one transaction:
 //
 //   - when a file of the journal is full, while the other one is written;
 //   - when nothing was appended for a while, and at a clean end;
@@ -173,7 +173,7 @@ func (s *logStore) arm() error {
 		}
 		s.journal.turn = first + 1
 	}
-	if err := s.announce(true); err != nil {
+	if err := s.announce(logForm{journal: true, packs: s.bolt.on.Load()}); err != nil {
 		return err
 	}
 	s.armed = true
@@ -376,7 +376,7 @@ func (s *logStore) close() error {
 	defer s.mu.Unlock()
 	err := s.moveAll()
 	if err == nil && s.armed {
-		err = s.announce(false)
+		err = s.announce(logForm{packs: s.bolt.on.Load()})
 	}
 	if noRoom(err) {
 		err = nil

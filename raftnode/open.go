@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -47,16 +48,21 @@ const (
 // marker says whose a directory is.
 //
 // The first release knows no journal, and would take a log for whole whose last entries are there. So while there may be any,
-// Node is not the node's id but a remedy: that version then refuses the directory and shows it.
+// Node is not the node's id but a remedy: that version then refuses the directory and shows it. The same holds for packs.
 type marker struct {
 	Group fsm.GroupID `json:"group"`
 	Class fsm.Class   `json:"class"`
 	Node  fsm.NodeID  `json:"node"`
 	// Journal is the node's id while entries may be in the journal only.
 	Journal fsm.NodeID `json:"journal,omitempty"`
+	// Packs is the node's id once the log may have packs.
+	Packs fsm.NodeID `json:"packs,omitempty"`
 }
 
-const remedyJournal = " (it was killed under a later version of hive: start and stop it once with that one)"
+const (
+	remedyJournal = " (it was killed under a later version of hive: start and stop it once with that one)"
+	remedyPacks   = " (its log has the format of a later version of hive: upgrade this node)"
+)
 
 func (g *Group) open() (err error) {
 	if err := os.MkdirAll(g.cfg.Dir, 0o700); err != nil {
@@ -75,7 +81,7 @@ func (g *Group) open() (err error) {
 		}
 	}()
 	if !known {
-		if err := g.writeMarker(false); err != nil {
+		if err := g.writeMarker(logForm{packs: g.store.bolt.on.Load()}); err != nil {
 			return err
 		}
 	}
@@ -141,19 +147,21 @@ func (g *Group) readMarker() (known, journal bool, err error) {
 	if err := json.Unmarshal(raw, &have); err != nil {
 		return false, false, fmt.Errorf("%s cannot be read: %w", fileMarker, err)
 	}
-	if journal = have.Journal != ""; journal {
-		have.Node, have.Journal = have.Journal, ""
-	}
+	journal = have.Journal != ""
+	have.Node, have.Journal, have.Packs = cmp.Or(have.Journal, have.Packs, have.Node), "", ""
 	if have != g.marker() {
 		return false, false, fmt.Errorf("%w: node %s, group %s", ErrWrongDir, have.Node, have.Group)
 	}
 	return true, journal, nil
 }
 
-func (g *Group) writeMarker(journal bool) error {
-	m := g.marker()
-	if journal {
-		m.Node, m.Journal = m.Node+remedyJournal, m.Node
+func (g *Group) writeMarker(form logForm) error {
+	m, id := g.marker(), g.cfg.Node
+	if form.journal {
+		m.Node, m.Journal = id+remedyJournal, id
+	}
+	if form.packs {
+		m.Node, m.Packs = id+remedyPacks, id
 	}
 	raw, err := json.Marshal(m)
 	if err != nil {
@@ -206,7 +214,7 @@ func (g *Group) openLog(known, journal bool) error {
 		return fmt.Errorf("%s: %w", fileLog, err)
 	}
 	g.store = newLogStore(bolt, g.cfg.FS, g.cfg.Dir)
-	g.store.disk, g.store.fail, g.store.announce = g.disk, g.fail, g.writeMarker
+	g.store.disk, g.store.fail, g.store.announce, g.store.upgraded = g.disk, g.fail, g.writeMarker, g.cfg.Upgraded
 	if err := errors.Join(g.store.load(journal), syncDir(g.cfg.Dir)); err != nil {
 		return errors.Join(fmt.Errorf("%s: %w; %s", fileLog, err, remedy), g.store.release())
 	}
@@ -246,6 +254,9 @@ func checkLogFile(path string, known bool) error {
 // load reads every entry and value once: all must be whole, and the entries without a gap. journal says that there may be
 // entries in the journal only.
 func (s *logStore) load(journal bool) error {
+	if err := s.bolt.load(); err != nil {
+		return err
+	}
 	first, err := s.bolt.FirstIndex()
 	if err != nil {
 		return err

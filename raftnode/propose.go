@@ -58,7 +58,7 @@ func (g *Group) leader(ctx context.Context, l *live) (raftView, error) {
 // as the command has certainly not been recorded. ErrNoLeader: nothing was recorded. ErrUnknownOutcome:
 // ctx ended, or this node was given a snapshot, before it could be known.
 func (g *Group) Propose(ctx context.Context, cmd fsm.Command) error {
-	entry, err := fsm.EncodeEntry(cmd, fsm.OriginOf(ctx))
+	entry, err := fsm.EncodeEntry(cmd, g.origin(ctx))
 	if err != nil {
 		return err
 	}
@@ -85,6 +85,17 @@ func (g *Group) Propose(ctx context.Context, cmd fsm.Command) error {
 			return g.told(err)
 		}
 	}
+}
+
+// origin returns the origin of a command that is proposed with ctx, or nil.
+func (g *Group) origin(ctx context.Context) *fsm.Origin {
+	o := fsm.OriginOf(ctx)
+	if o == nil || g.cfg.Class != fsm.Index || !g.cfg.Upgraded() {
+		return o
+	}
+	leveled := *o
+	leveled.Level = fsm.Level
+	return &leveled
 }
 
 // told makes a failure of the machine, which is no answer to the command, an unknown outcome.

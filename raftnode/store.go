@@ -16,7 +16,8 @@ import (
 )
 
 // logStore is the Raft log and the stable values (term and vote). The newest entries are in the journal and in memory;
-// everything else is in one raft-boltdb file, each with a checksum of its own (move.go tells how entries get there):
+// everything else is in one raft-boltdb file, each with a checksum of its own (move.go tells how entries get there, and
+// pack.go how they share records):
 //
 //	entry  raft.Log.Extensions as raft gave it | 4 bytes CRC32C of index, term, type, data, Extensions
 //	value  the value | 4 bytes CRC32C of key and value
@@ -27,7 +28,7 @@ import (
 // goroutine of its own, or go on with a log that is not what it thinks. So the first failure is reported
 // and the goroutine that met it ends there; the group is then shut down in order (Group.Run).
 type logStore struct {
-	bolt boltStore
+	bolt *packedStore
 	disk *disk
 	fail func(error)
 
@@ -37,8 +38,9 @@ type logStore struct {
 	voteTerm uint64
 	journal  journal
 	armed    bool // announced that entries may be in the journal only
-	// announce notes that durably where earlier versions of Hive see it, or that it is over.
-	announce func(journal bool) error
+	// announce notes durably, where earlier versions of Hive see it, what the log may have that they cannot read.
+	announce func(logForm) error
+	upgraded func() bool // see Config.Upgraded
 
 	young young // entries that bolt does not have yet
 
@@ -55,7 +57,29 @@ type logStore struct {
 }
 
 func newLogStore(bolt boltStore, fs vfs.FS, dir string) *logStore {
-	return &logStore{bolt: bolt, journal: journal{fs: fs, dir: dir, limit: journalLimit}, young: young{wake: make(chan struct{}, 1)}}
+	return &logStore{
+		bolt: &packedStore{boltStore: bolt}, journal: journal{fs: fs, dir: dir, limit: journalLimit}, young: young{wake: make(chan struct{}, 1)},
+	}
+}
+
+// logForm is what a log may have beyond the first release's format.
+type logForm struct {
+	journal bool // entries that are in the journal only
+	packs   bool
+}
+
+// beginPacks lets bolt get packs once the cluster allows them. s.mu is held.
+func (s *logStore) beginPacks() error {
+	if s.bolt.on.Load() || !s.upgraded() {
+		return nil
+	}
+	if err := s.announce(logForm{journal: s.armed, packs: true}); noRoom(err) {
+		return nil // the append may have room nevertheless
+	} else if err != nil {
+		return fmt.Errorf("begin packs: %w", err)
+	}
+	s.bolt.on.Store(true)
+	return nil
 }
 
 // boltStore is a raftboltdb.BoltStore.
@@ -165,6 +189,9 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 func (s *logStore) append(logs []*raft.Log) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err := s.beginPacks(); err != nil {
+		return err
+	}
 	sealed := seal(logs)
 	journaled, err := s.appendJournal(sealed)
 	if err == nil && !journaled {

@@ -36,18 +36,18 @@ func (n *Node) upgraded() bool {
 		return true
 	}
 	level, err := n.clusterLevel()
-	if err == nil && level >= fsm.Level {
-		n.levelReached.Store(true)
-	}
 	return err == nil && level >= fsm.Level
 }
 
-// clusterLevel returns the cluster's level. A cluster that is being founded has this version's.
+// clusterLevel returns the cluster's level. A cluster that is being founded has this version's. Only a level that is recorded is
+// remembered, because the state of a node that joins is empty too.
 func (n *Node) clusterLevel() (int, error) {
 	level := fsm.Level
 	err := n.control.Recall(func(v *fsm.View) error {
 		if c, ok := fsm.TheCluster(v); ok {
-			level = max(c.Level, 1)
+			if level = max(c.Level, 1); level >= fsm.Level {
+				n.levelReached.Store(true)
+			}
 		}
 		return nil
 	})

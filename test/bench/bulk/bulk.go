@@ -74,7 +74,9 @@ func membership(path string) (meta raft.SnapshotMeta, err error) {
 	}
 	for i := first; i <= last; i++ {
 		var l raft.Log
-		if err := log.GetLog(i, &l); err != nil {
+		if err := log.GetLog(i, &l); errors.Is(err, raft.ErrLogNotFound) {
+			continue // it is in the pack before it, which has commands of one term only
+		} else if err != nil {
 			return meta, err
 		}
 		if meta.Term = l.Term; l.Type == raft.LogConfiguration {
