@@ -13,6 +13,17 @@ func kernels() (out []kernel) {
 	return out
 }
 
+// singleKernel returns a kernel that hashes the first lane only, or nil.
+func singleKernel() kernel {
+	if cpu.X86.HasAVX512F && cpu.X86.HasAVX512VL {
+		return singleAVX512
+	}
+	return nil
+}
+
+//go:noescape
+func singleAVX512(s *states, from *[lanes]*byte, n int)
+
 //go:noescape
 func blocksAVX2(s *states, from *[lanes]*byte, n int)
 

@@ -1,4 +1,5 @@
 #include "textflag.h"
+#include "rounds_amd64.h"
 
 // MD5 (RFC 1321) of eight messages at once. Each register has one word of all eight, so a step is the same few instructions as
 // for one message. The words are brought into that order by shuffles, because gather instructions are slow on many processors.
@@ -32,25 +33,6 @@
 	VPBROADCASTD (4*step)(CX), T; \
 	VPADDD WORD(word), T, T; \
 	VPADDD T, a, a
-
-// ROUNDS has the 64 steps, each with its number, its word and its rotation.
-#define ROUNDS \
-	F(A, B, C, D, 0, 0, 7); F(D, A, B, C, 1, 1, 12); F(C, D, A, B, 2, 2, 17); F(B, C, D, A, 3, 3, 22); \
-	F(A, B, C, D, 4, 4, 7); F(D, A, B, C, 5, 5, 12); F(C, D, A, B, 6, 6, 17); F(B, C, D, A, 7, 7, 22); \
-	F(A, B, C, D, 8, 8, 7); F(D, A, B, C, 9, 9, 12); F(C, D, A, B, 10, 10, 17); F(B, C, D, A, 11, 11, 22); \
-	F(A, B, C, D, 12, 12, 7); F(D, A, B, C, 13, 13, 12); F(C, D, A, B, 14, 14, 17); F(B, C, D, A, 15, 15, 22); \
-	G(A, B, C, D, 16, 1, 5); G(D, A, B, C, 17, 6, 9); G(C, D, A, B, 18, 11, 14); G(B, C, D, A, 19, 0, 20); \
-	G(A, B, C, D, 20, 5, 5); G(D, A, B, C, 21, 10, 9); G(C, D, A, B, 22, 15, 14); G(B, C, D, A, 23, 4, 20); \
-	G(A, B, C, D, 24, 9, 5); G(D, A, B, C, 25, 14, 9); G(C, D, A, B, 26, 3, 14); G(B, C, D, A, 27, 8, 20); \
-	G(A, B, C, D, 28, 13, 5); G(D, A, B, C, 29, 2, 9); G(C, D, A, B, 30, 7, 14); G(B, C, D, A, 31, 12, 20); \
-	H(A, B, C, D, 32, 5, 4); H(D, A, B, C, 33, 8, 11); H(C, D, A, B, 34, 11, 16); H(B, C, D, A, 35, 14, 23); \
-	H(A, B, C, D, 36, 1, 4); H(D, A, B, C, 37, 4, 11); H(C, D, A, B, 38, 7, 16); H(B, C, D, A, 39, 10, 23); \
-	H(A, B, C, D, 40, 13, 4); H(D, A, B, C, 41, 0, 11); H(C, D, A, B, 42, 3, 16); H(B, C, D, A, 43, 6, 23); \
-	H(A, B, C, D, 44, 9, 4); H(D, A, B, C, 45, 12, 11); H(C, D, A, B, 46, 15, 16); H(B, C, D, A, 47, 2, 23); \
-	I(A, B, C, D, 48, 0, 6); I(D, A, B, C, 49, 7, 10); I(C, D, A, B, 50, 14, 15); I(B, C, D, A, 51, 5, 21); \
-	I(A, B, C, D, 52, 12, 6); I(D, A, B, C, 53, 3, 10); I(C, D, A, B, 54, 10, 15); I(B, C, D, A, 55, 1, 21); \
-	I(A, B, C, D, 56, 8, 6); I(D, A, B, C, 57, 15, 10); I(C, D, A, B, 58, 6, 15); I(B, C, D, A, 59, 13, 21); \
-	I(A, B, C, D, 60, 4, 6); I(D, A, B, C, 61, 11, 10); I(C, D, A, B, 62, 2, 15); I(B, C, D, A, 63, 9, 21)
 
 // BLOCKS is the body of both functions. SI points to the state, BX to the lanes, and the length is on the stack.
 #define BLOCKS \

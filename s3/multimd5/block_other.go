@@ -4,3 +4,5 @@ package multimd5
 
 // kernels returns none: each message is hashed by itself.
 func kernels() []kernel { return nil }
+
+func singleKernel() kernel { return nil }

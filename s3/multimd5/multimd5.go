@@ -25,7 +25,7 @@ const (
 // Hasher hashes the messages of its digests together.
 type Hasher struct {
 	kernel kernel // nil if the processor has none
-	single bool   // the kernel hashes single messages too
+	single kernel // for one message; nil if crypto/md5 is faster
 	rings  sync.Pool
 
 	mu      sync.Mutex // guards what is below, and the fields of the digests that say so
@@ -39,18 +39,24 @@ func New() *Hasher {
 	h := &Hasher{rings: sync.Pool{New: func() any { return new([backlogSize]byte) }}}
 	h.turned.L = &h.mu
 	if all := kernels(); len(all) > 0 {
-		h.kernel, h.single = all[0], all[0].beatsScalar()
+		h.kernel = all[0]
+	}
+	if k := singleKernel(); k != nil && !k.slow() {
+		h.single = k
 	}
 	return h
 }
 
 // hash hashes the first n bytes of each lane, which are whole blocks.
 func (h *Hasher) hash(taken []lane, n int) {
-	if len(taken) == 1 && !h.single {
+	switch {
+	case len(taken) > 1:
+		h.kernel.hash(taken, n)
+	case h.single != nil:
+		h.single.hash(taken, n)
+	default:
 		taken[0].of.state.write(taken[0].blocks[:n])
-		return
 	}
-	h.kernel.hash(taken, n)
 }
 
 // Digest is the MD5 of one message. It is for one goroutine, and must be closed.

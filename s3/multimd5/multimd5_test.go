@@ -10,13 +10,15 @@ import (
 	"testing"
 )
 
-// eachKernel runs a test with each kernel of this processor, for single messages too or not, and without any.
+// eachKernel runs a test with each kernel of this processor, with the one for single messages or not, and without any.
 func eachKernel(t *testing.T, test func(*testing.T, *Hasher)) {
 	for i, k := range append(kernels(), nil) {
-		for _, single := range slices.Compact([]bool{false, k != nil}) {
+		for _, single := range slices.Compact([]bool{false, singleKernel() != nil}) {
 			t.Run(fmt.Sprint(i, single), func(t *testing.T) {
 				h := New()
-				h.kernel, h.single = k, single
+				if h.kernel, h.single = k, nil; single {
+					h.single = singleKernel()
+				}
 				test(t, h)
 				if h.open != 0 || len(h.lagging) != 0 {
 					t.Errorf("%d digests are still open, and %d have a backlog", h.open, len(h.lagging))
@@ -146,7 +148,9 @@ func BenchmarkUploads(b *testing.B) {
 		for _, count := range []int{1, 2, 4, lanes} {
 			b.Run(fmt.Sprintf("kernel=%d/uploads=%d", i, count), func(b *testing.B) {
 				h := New()
-				h.kernel, h.single = k, k != nil && k.beatsScalar()
+				if h.kernel = k; k == nil {
+					h.single = nil
+				}
 				all := make([]*Digest, count)
 				for i := range all {
 					all[i] = h.Begin()

@@ -83,9 +83,9 @@ func (k kernel) hash(taken []lane, n int) {
 	}
 }
 
-// beatsScalar reports whether the kernel hashes a single message faster than crypto/md5 does. A step of AVX-512 waits for fewer
-// instructions, but some processors take two cycles for each of them. So both are timed, which takes about 0.2 ms.
-func (k kernel) beatsScalar() bool {
+// slow reports whether the processor takes two cycles for each vector instruction. The kernel for a single message then needs 1.8
+// times as long as crypto/md5, and otherwise 0.9 times. Timing both takes about 0.2 ms. The limit is far from both ratios, because a host is busy while it starts.
+func (k kernel) slow() bool {
 	d, blocks := &Digest{state: newState()}, make([]byte, 16<<10)
 	vector, scalar := time.Hour, time.Hour
 	for range 4 { // the shortest of these was probably not interrupted
@@ -95,5 +95,5 @@ func (k kernel) beatsScalar() bool {
 		d.state.write(blocks)
 		vector, scalar = min(vector, between.Sub(begun)), min(scalar, time.Since(between))
 	}
-	return vector < scalar
+	return vector > scalar*4/3
 }
