@@ -227,7 +227,8 @@ func (r *rig) start(id fsm.NodeID) {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
 	store, err := shard.Open(ctx, shard.Config{
-		Node: id, FS: vfs.OS{}, Dir: filepath.Join(n.dir, "shard"), Control: r.control, Index: []shard.Index{shardIndex{r.index, id == r.ids[0]}},
+		Upgraded: func() bool { return true },
+		Node:     id, FS: vfs.OS{}, Dir: filepath.Join(n.dir, "shard"), Control: r.control, Index: []shard.Index{shardIndex{r.index, id == r.ids[0]}},
 		Peers: rigPeers{r}, Alive: r.alive, Now: time.Now, Rand: rand.Reader, Log: log, Reserve: 1, SegmentSize: 16 << 20,
 	})
 	if err != nil {

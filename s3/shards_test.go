@@ -34,7 +34,8 @@ func newShards(t testing.TB) *shard.Store {
 	direct := shard.Direct{}
 	for _, n := range nodes {
 		store, err := shard.Open(context.Background(), shard.Config{
-			Node: n.ID, FS: vfs.NewMem(1 << 40), Dir: "/shards", Control: control, Peers: direct,
+			Upgraded: func() bool { return true },
+			Node:     n.ID, FS: vfs.NewMem(1 << 40), Dir: "/shards", Control: control, Peers: direct,
 			Now: time.Now, Rand: rand.Reader, Log: slog.New(slog.DiscardHandler), SegmentSize: 64 << 20, Reserve: 1,
 		})
 		if err != nil {

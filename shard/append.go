@@ -119,7 +119,7 @@ func (d *disk) write(r *record) (place, error) {
 	}
 	seg, off := d.active, d.active.end.Load()
 	r.synced = seg.sync.position()
-	b := r.buf.frame(&r.header)
+	b := r.buf.frame(&r.header, int(seg.behind(&r.header, int64(off))-int64(off)))
 	r.header.put(b, at{seg.nonce, seg.number, off}, r.sums)
 	write := seg.f.WriteAt
 	if streamed(r.seq, r.length) {

@@ -16,7 +16,11 @@ type buffer struct {
 
 // newBuffer returns a buffer that belongs to no pool.
 func newBuffer(n int) *buffer {
-	b := &buffer{b: make([]byte, recordRoom+n+8)}
+	padding := 8
+	if n >= bandSize/2 {
+		padding += filePage
+	}
+	b := &buffer{b: make([]byte, recordRoom+n+padding)}
 	b.refs.Store(1)
 	return b
 }
@@ -24,10 +28,10 @@ func newBuffer(n int) *buffer {
 // payload returns the room for a payload of n bytes.
 func (b *buffer) payload(n int) []byte { return b.b[recordRoom : recordRoom+n : recordRoom+n] }
 
-// frame returns the whole record, with zeroed padding. The caller fills in the header.
-func (b *buffer) frame(h *header) []byte {
+// frame returns the whole record, padded with zeroes to size bytes. The caller fills in the header.
+func (b *buffer) frame(h *header, size int) []byte {
 	start := recordRoom - h.payloadAt()
-	end := start + h.span()
+	end := start + size
 	clear(b.b[recordRoom+int(h.length) : end])
 	return b.b[start:end]
 }

@@ -53,6 +53,7 @@ type diskConfig struct {
 	pools       *pools
 	segmentSize uint32 // a segment is closed at this size
 	reserve     func(vfs.Space) int64
+	upgraded    func() bool // see Config.Upgraded
 	now         func() time.Time
 	rand        io.Reader
 	log         *slog.Logger
@@ -203,7 +204,10 @@ func (d *disk) harm(damage Damage) {
 // begin creates the segment after prev and makes it the active one.
 func (d *disk) begin(prev *segment) error {
 	number := d.newest + 1
-	s := &segment{fileHeader: fileHeader{at: at{number: number}, node: d.cfg.node}, tombs: map[[2]uint32]int64{}}
+	s := &segment{fileHeader: fileHeader{at: at{number: number}, format: plainFormat, node: d.cfg.node}, tombs: map[[2]uint32]int64{}}
+	if d.cfg.upgraded() {
+		s.format = pagedFormat
+	}
 	if prev != nil {
 		s.prev, s.prevLength = prev.number, prev.end.Load()
 	}

@@ -28,9 +28,11 @@ func (s *byteSource) Read(p []byte) (int, error) {
 	return s.r.Read(p)
 }
 
+func always() bool { return true }
+
 func testDiskConfig(t testing.TB, fs vfs.FS) diskConfig {
 	return diskConfig{
-		fs: fs, dir: "/shards", node: "n-a", pools: &pools{}, segmentSize: 64 << 10,
+		fs: fs, dir: "/shards", node: "n-a", pools: &pools{}, segmentSize: 64 << 10, upgraded: always,
 		reserve: func(vfs.Space) int64 { return 4 << 10 }, now: func() time.Time { return time.Unix(1e9, 0) },
 		rand: newByteSource(1), log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}

@@ -168,7 +168,7 @@ func (s *Store) openDrive(spec DiskSpec) error {
 		}
 		return openDisk(diskConfig{
 			fs: d.watch, dir: spec.Dir, node: s.cfg.Node, pools: s.pools, segmentSize: uint32(s.cfg.SegmentSize),
-			reserve: s.cfg.reserve, now: s.cfg.Now, rand: s.cfg.Rand, log: s.log, rotted: s.repair.addRotten,
+			reserve: s.cfg.reserve, upgraded: s.cfg.Upgraded, now: s.cfg.Now, rand: s.cfg.Rand, log: s.log, rotted: s.repair.addRotten,
 		})
 	}
 	var err error

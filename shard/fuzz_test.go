@@ -105,7 +105,7 @@ func FuzzSealedRecords(f *testing.F) {
 			t.Fatal(err)
 		}
 		file := make([]byte, fileHeaderSize)
-		head := fileHeader{at: at{number: 1, nonce: [8]byte{1}}, node: "n-a"}
+		head := fileHeader{at: at{number: 1, nonce: [8]byte{1}}, format: pagedFormat, node: "n-a"}
 		if err := head.put(file); err != nil {
 			t.Fatal(err)
 		}

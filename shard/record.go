@@ -15,7 +15,7 @@ import (
 //
 //	file header, 128 bytes
 //	  0  8  "hiveseg\n"
-//	  8  4  format, 1
+//	  8  4  format, 1 or 2
 //	 12  4  number of the segment, as in its name
 //	 16  8  nonce: random, so that an object's bytes cannot be mistaken for a record
 //	 24  1  length of the node's id
@@ -44,15 +44,22 @@ import (
 //	100  4  CRC32C of nonce, segment number, position, bytes 0..100, the table that follows
 //	then    CRC32C of each 64 KiB block of the payload, 4 bytes each
 //	        payload
-//	        zeroes up to a multiple of 8
+//	        zeroes up to a multiple of 8; in format 2, behind a large record, up to a position that is a multiple of 4096
 const (
 	fileHeaderSize   = 128
 	recordHeaderSize = 104
-	segmentFormat    = 1
 	maxTable         = 4 * bandBlocks
 	recordRoom       = recordHeaderSize + maxTable // room in front of a payload in its buffer
 	wholeBlob        = 255
 	sizeUnknown      = -1
+)
+
+// Formats of segments. The first release knows only plainFormat.
+const (
+	plainFormat = 1
+	// In pagedFormat a large record ends at a page boundary. The next one then goes from its buffer to the disk, without a copy.
+	pagedFormat = 2
+	filePage    = 4096
 )
 
 var (
@@ -95,7 +102,7 @@ func (h *header) blocks() int { return int(h.length+blockSize-1) / blockSize }
 // payloadAt returns the offset of the payload in the record.
 func (h *header) payloadAt() int { return recordHeaderSize + 4*h.blocks() }
 
-// span returns the length of the record in its file.
+// span returns the length of the record in its file, without the zeroes up to a page boundary.
 func (h *header) span() int { return align(h.payloadAt() + int(h.length)) }
 
 func align(n int) int { return (n + 7) &^ 7 }
@@ -189,10 +196,23 @@ func checksum(b []byte) uint32 { return crc32c.Sum(b) }
 // fileHeader is the header of a segment file.
 type fileHeader struct {
 	at
+	format     uint32
 	node       fsm.NodeID
 	prev       uint32
 	prevLength uint32
 }
+
+// behind returns the position of the record that follows one at off.
+func (h *fileHeader) behind(r *header, off int64) int64 {
+	end := off + int64(r.span())
+	if h.format == pagedFormat && large(r) {
+		return (end + filePage - 1) &^ (filePage - 1)
+	}
+	return end
+}
+
+// large reports whether a record has at least 256 KiB and is not the only one of its shard. That is a part of pagedFormat.
+func large(r *header) bool { return r.length >= bandSize/2 && (r.seq > 0 || !r.final) }
 
 const maxNodeID = 91
 
@@ -203,7 +223,7 @@ func (h *fileHeader) put(b []byte) error {
 	}
 	clear(b[:fileHeaderSize])
 	copy(b, fileMagic)
-	binary.LittleEndian.PutUint32(b[8:], segmentFormat)
+	binary.LittleEndian.PutUint32(b[8:], h.format)
 	binary.LittleEndian.PutUint32(b[12:], h.number)
 	copy(b[16:], h.nonce[:])
 	b[24] = byte(len(h.node))
@@ -224,8 +244,8 @@ func parseFileHeader(b []byte) (h fileHeader, err error) {
 		le.Uint32(b[124:]) != checksum(b[:124]) {
 		return h, fmt.Errorf("segment file header: %w", ErrCorrupt)
 	}
-	if f := le.Uint32(b[8:]); f != segmentFormat {
-		return h, fmt.Errorf("format %d: %w", f, errFormat)
+	if h.format = le.Uint32(b[8:]); h.format != plainFormat && h.format != pagedFormat {
+		return h, fmt.Errorf("format %d: %w", h.format, errFormat)
 	}
 	h.at = at{nonce: [8]byte(b[16:24]), number: le.Uint32(b[12:])}
 	h.node = fsm.NodeID(b[25 : 25+b[24]])

@@ -209,7 +209,7 @@ func (s *segment) confirm(records []found, gaps []gap, synced int64) ([]found, [
 		if int64(f.off) >= synced {
 			_, err := s.verify(f.off, f.length, room)
 			if errors.Is(err, ErrCorrupt) {
-				gaps = append(gaps, gap{int64(f.off), int64(f.off) + int64(f.span())})
+				gaps = append(gaps, gap{int64(f.off), s.behind(&f.header, int64(f.off))})
 				continue
 			}
 			if err != nil {

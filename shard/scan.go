@@ -46,7 +46,7 @@ func (c *scanner) record(pos int64) (header, []byte, error) {
 		return header{}, nil, err
 	}
 	h, err := parse(b, at{c.s.nonce, c.s.number, uint32(pos)})
-	if err == nil && pos+int64(h.span()) > c.size {
+	if err == nil && c.s.behind(&h, pos) > c.size {
 		err = errNoRecord
 	}
 	return h, b, err
@@ -94,7 +94,7 @@ func (c *scanner) scan(pos int64) (records []found, gaps []gap, err error) {
 		switch {
 		case err == nil:
 			records = append(records, found{h, uint32(pos)})
-			pos += int64(h.span())
+			pos = c.s.behind(&h, pos)
 		case errors.Is(err, errNoRecord), errors.Is(err, ErrCorrupt):
 			to, err := c.next(pos + 1)
 			if err != nil {

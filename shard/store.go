@@ -32,9 +32,11 @@ type Config struct {
 	// Live yields every blob that a record refers to, as of some moment after the call. Repair and garbage collection
 	// need it. Nil disables both.
 	Live func(ctx context.Context, yield func(Ref) bool) error
-	Now  func() time.Time
-	Rand io.Reader
-	Log  *slog.Logger
+	// Upgraded tells that this node will not run the first release again, which cannot read segments of format 2. Nil means never.
+	Upgraded func() bool
+	Now      func() time.Time
+	Rand     io.Reader
+	Log      *slog.Logger
 
 	SegmentSize int64         // bytes of a segment file; 128 MiB by default, at most 2 GiB
 	Reserve     int64         // free bytes of the disk that no write may use; vfs.Reserve by default
@@ -64,6 +66,9 @@ type Index interface {
 func (c *Config) setDefaults() error {
 	if c.Node == "" || c.FS == nil || c.Dir == "" && len(c.Disks) == 0 || c.Control == nil || c.Peers == nil || c.Now == nil || c.Rand == nil || c.Log == nil {
 		return errors.New("shard: Config lacks a part that has no default")
+	}
+	if c.Upgraded == nil {
+		c.Upgraded = func() bool { return false }
 	}
 	if c.Alive == nil {
 		c.Alive = func(fsm.NodeID) bool { return true }

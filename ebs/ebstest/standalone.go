@@ -168,7 +168,8 @@ func (v *Volume) records(ctx context.Context, cfg Config) (generation uint64, er
 
 func (v *Volume) open(ctx context.Context, cfg Config) (err error) {
 	v.store, err = shard.Open(ctx, shard.Config{
-		Node: node, FS: vfs.OS{}, Dir: filepath.Join(cfg.Dir, "shard"), Control: v.control, Index: []shard.Index{v.index},
+		Upgraded: func() bool { return true },
+		Node:     node, FS: vfs.OS{}, Dir: filepath.Join(cfg.Dir, "shard"), Control: v.control, Index: []shard.Index{v.index},
 		Peers: shard.Direct{}, Now: time.Now, Rand: rand.Reader, Log: cfg.Log,
 	})
 	if err != nil {

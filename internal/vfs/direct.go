@@ -20,15 +20,17 @@ var alignment = os.Getpagesize()
 func DirectRoom(n int) int { return n + 3*alignment }
 
 // aligned returns b from its first page boundary on.
-func aligned(b []byte) []byte { return b[toBoundary(int64(uintptr(unsafe.Pointer(&b[0])))):] }
+func aligned(b []byte) []byte { return b[toBoundary(address(b)):] }
+
+func address(b []byte) int64 { return int64(uintptr(unsafe.Pointer(&b[0]))) }
 
 // toBoundary returns the distance from a position to the next page boundary, which is 0 at a boundary.
 func toBoundary(pos int64) int { return int(-pos & int64(alignment-1)) }
 
-// directWrite is the most that one direct write moves.
+// directWrite is the most that is copied for one direct write.
 const directWrite = 512 << 10
 
-// The bytes of a write are copied into these buffers, because they begin anywhere in a page of the file.
+// The bytes of a write are copied into these buffers, unless their pages in memory are those of the file.
 var directBuffers = sync.Pool{New: func() any {
 	return (*[directWrite]byte)(aligned(make([]byte, directWrite+alignment)))
 }}
@@ -136,10 +138,16 @@ func (o *osFile) WriteDirect(p []byte, off int64) (int, error) {
 	if err != nil {
 		return done, err
 	}
-	buf := directBuffers.Get().(*[directWrite]byte) //nolint:forcetypeassert // the pool has nothing else
-	defer directBuffers.Put(buf)
+	var buf *[directWrite]byte
+	if len(p) > done && toBoundary(address(p[done:])) != 0 {
+		buf = directBuffers.Get().(*[directWrite]byte) //nolint:forcetypeassert // the pool has nothing else
+		defer directBuffers.Put(buf)
+	}
 	for len(p)-done >= alignment {
-		pages := buf[:copy(buf[:], p[done:done+(len(p)-done)&^(alignment-1)])]
+		pages := p[done : done+(len(p)-done)&^(alignment-1)]
+		if buf != nil {
+			pages = buf[:copy(buf[:], pages)]
+		}
 		n, err := o.direct(func(fd int) (int, error) { return unix.Pwrite(fd, pages, off+int64(done)) })
 		done += n
 		if err != nil && !errors.Is(err, errNotDirect) {

@@ -24,6 +24,12 @@ func noise(n int) []byte {
 	return b
 }
 
+// pageBuffer returns at least n bytes that begin at a page boundary.
+func pageBuffer(n int) []byte {
+	b := make([]byte, n+4096)
+	return b[-uintptr(unsafe.Pointer(&b[0]))%4096:]
+}
+
 func TestDirectAndCachedCallsSeeTheSameBytes(t *testing.T) {
 	forEach(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		f := write(t, fsys, dir+"/a", "")
@@ -33,8 +39,11 @@ func TestDirectAndCachedCallsSeeTheSameBytes(t *testing.T) {
 			t.Fatal(err)
 		}
 		var want []byte
-		for i, n := range []int{4096, 100, 8000, 8, 4088, 0, 600 << 10, 3000, 70000, 12, 4096, 9} {
+		for i, n := range []int{4096, 100, 8000, 8, 4088, 0, 600 << 10, 3000, 70000, 12, 4096, 9, 20000, 1, 1, 600 << 10} {
 			put, b := f.WriteDirect, noise(n)
+			if i%2 == 0 { // as far into a page of memory as into one of the file, so that it needs no copy
+				b = append(pageBuffer(n+4096)[len(want)%4096:][:0], b...)
+			}
 			if i%3 == 1 {
 				put = f.WriteAt
 			}
