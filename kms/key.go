@@ -97,6 +97,11 @@ func (s *Service) DescribeKey(ctx context.Context, c *principal.Caller, in *sdk.
 	if err := supports(in, "KeyId"); err != nil {
 		return nil, err
 	}
+	if isServiceAlias(*in.KeyId) { // as in AWS, the question creates the key: Terraform asks before any service has needed it
+		if err := s.cfg.Keys.Create(ctx, account(c)); err != nil {
+			return nil, err
+		}
+	}
 	var out *types.KeyMetadata
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
 		if x, ok := serviceKey(v, account(c), *in.KeyId); ok {

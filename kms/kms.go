@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -104,19 +105,15 @@ func serviceKey(v *fsm.View, owner fsm.AccountID, text string) (fsm.CustomerKey,
 	x := fsm.CustomerKey{
 		ID: fsm.CustomerKeyID(ring.ID), Account: owner, Description: "Key that Hive's services use for the data of this account", Created: ring.Versions[0].Created,
 	}
-	last := text[strings.LastIndexAny(text, ":/")+1:]
-	named := strings.Contains(text, servicePrefix) && contains(serviceAliases, last)
-	return x, named || last == ring.ID
+	return x, isServiceAlias(text) || lastName(text) == ring.ID
 }
 
-func contains(all []string, x string) bool {
-	for _, y := range all {
-		if x == y {
-			return true
-		}
-	}
-	return false
+// isServiceAlias reports whether a text is the name or the ARN of a service's alias.
+func isServiceAlias(text string) bool {
+	return strings.Contains(text, servicePrefix) && slices.Contains(serviceAliases, lastName(text))
 }
+
+func lastName(text string) string { return text[strings.LastIndexAny(text, ":/")+1:] }
 
 // find returns the key that a request names.
 func (s *Service) find(v *fsm.View, c *principal.Caller, id *string) (fsm.CustomerKey, error) {

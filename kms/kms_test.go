@@ -199,6 +199,25 @@ func TestAKeyIsRotatedWhenItIsDue(t *testing.T) {
 	}
 }
 
+func TestTheKeyOfAServiceIsThereOnceItIsDescribed(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	var ids []string
+	for _, alias := range []string{"alias/aws/s3", "alias/aws/s3", "alias/aws/ebs"} {
+		out, err := r.bob.DescribeKey(ctx, &sdk.DescribeKeyInput{KeyId: &alias})
+		if err != nil || out.KeyMetadata.KeyManager != types.KeyManagerTypeAws {
+			t.Fatalf("%s: %+v, %v", alias, out, err)
+		}
+		ids = append(ids, *out.KeyMetadata.KeyId)
+	}
+	if ids[0] != ids[1] || ids[0] != ids[2] {
+		t.Errorf("the account has several such keys: %v", ids)
+	}
+	var missing *types.NotFoundException
+	if _, err := r.bob.DescribeKey(ctx, &sdk.DescribeKeyInput{KeyId: aws.String("alias/aws/rds")}); !errors.As(err, &missing) {
+		t.Errorf("the alias of a service that Hive lacks: %v", err)
+	}
+}
+
 func TestKeysAndAliasesAreListedInPages(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()

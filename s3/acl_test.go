@@ -231,6 +231,8 @@ func TestABucketWithASharedACLCannotEnforceItsOwnership(t *testing.T) {
 	wantWire(t, w.getFrom(w.far, "k"), "")
 	wantWire(t, enforce(), "")
 	wantWire(t, w.getFrom(w.far, "k"), "AccessDenied")
+	wantWire(t, w.putTo(w.root, "own", "private"), "")
+	wantWire(t, w.getFrom(w.far, "own"), "AccessDenied")
 	_, err = w.root.PutObjectAcl(ctx, &sdk.PutObjectAclInput{Bucket: str("shared"), Key: str("k"), ACL: "private"})
 	wantWire(t, err, "AccessControlListNotSupported")
 }

@@ -93,6 +93,8 @@ func (s *Service) newAccess(sc scope, asked askedACL) (owner fsm.AccountID, acl 
 		access, _ := fsm.BucketAccesses.Get(v, sc.bucket)
 		full := asked.canned == string(types.ObjectCannedACLBucketOwnerFullControl)
 		switch {
+		case !access.Ownership.Lists() && writer == bucketOwner && asked.canned == string(types.ObjectCannedACLPrivate):
+			return nil // it gives the bucket's owner full control, so AWS accepts it too. Many clients send it by default.
 		case !access.Ownership.Lists() && asked.given():
 			return asked.redundant(access.Ownership, bucketOwner)
 		case !access.Ownership.Lists(), access.Ownership == fsm.BucketOwnerPreferred && full:

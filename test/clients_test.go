@@ -30,8 +30,7 @@ func s3ByRclone(t *testing.T, c *rig.Cluster) {
 	rclone := func(n *rig.Node, args ...string) string {
 		t.Helper()
 		env := append(root(c).env(), "RCLONE_CONFIG=/dev/null", "RCLONE_CONFIG_H_TYPE=s3", "RCLONE_CONFIG_H_PROVIDER=Other", "RCLONE_CONFIG_H_ENV_AUTH=true",
-			"RCLONE_CONFIG_H_REGION="+rig.Region, "RCLONE_CONFIG_H_ENDPOINT="+n.Endpoint(), "RCLONE_S3_UPLOAD_CUTOFF=5M", "RCLONE_S3_CHUNK_SIZE=5M",
-			"RCLONE_S3_ACL=bucket-owner-full-control", "RCLONE_S3_BUCKET_ACL=private") // its default "private" is refused by new buckets, as in AWS
+			"RCLONE_CONFIG_H_REGION="+rig.Region, "RCLONE_CONFIG_H_ENDPOINT="+n.Endpoint(), "RCLONE_S3_UPLOAD_CUTOFF=5M", "RCLONE_S3_CHUNK_SIZE=5M")
 		out, err := command(t, env, append([]string{"rclone"}, args...)...)
 		must(t, err)
 		return out
