@@ -193,7 +193,7 @@ func inheritCopy(in *sdk.CopyObjectInput, t target, from question, o *fsm.Object
 	switch in.MetadataDirective {
 	case "", types.MetadataDirectiveCopy:
 		if from.target.id == t.id && from.version == "" && in.TaggingDirective != types.TaggingDirectiveReplace && asked.Redirect == "" && in.StorageClass == "" &&
-			in.ServerSideEncryption == "" && in.SSECustomerKey == nil {
+			in.ServerSideEncryption == "" && in.SSECustomerKey == nil && in.CopySourceSSECustomerKey == nil {
 			return invalidRequest.says("This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.")
 		}
 		kept.Redirect = asked.Redirect // never copied

@@ -227,6 +227,15 @@ func TestCopiesBetweenAllEncryptions(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.wantText("plain", text, kinds["SSE-S3"])
+
+	key := kinds["SSE-C"].customer
+	if _, err := r.CopyObject(t.Context(), secure, &sdk.CopyObjectInput{
+		Bucket: str("bucket"), Key: str("SSE-C"), CopySource: str("bucket/SSE-C"),
+		CopySourceSSECustomerAlgorithm: key.algorithm, CopySourceSSECustomerKey: key.key, CopySourceSSECustomerKeyMD5: key.md5,
+	}); err != nil {
+		t.Fatalf("a copy in place that removes the client's key: %v", err)
+	}
+	r.wantText("SSE-C", text, kinds["plain"])
 }
 
 func TestRequestsThatCannotBeEncryptedAreRefused(t *testing.T) {
