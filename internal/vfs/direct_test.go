@@ -42,7 +42,7 @@ func TestDirectAndCachedCallsSeeTheSameBytes(t *testing.T) {
 		for i, n := range []int{4096, 100, 8000, 8, 4088, 0, 600 << 10, 3000, 70000, 12, 4096, 9, 20000, 1, 1, 600 << 10} {
 			put, b := f.WriteDirect, noise(n)
 			if i%2 == 0 { // as far into a page of memory as into one of the file, so that it needs no copy
-				b = append(pageBuffer(n+4096)[len(want)%4096:][:0], b...)
+				b = append(pageBuffer(n + 4096)[len(want)%4096:][:0], b...)
 			}
 			if i%3 == 1 {
 				put = f.WriteAt
