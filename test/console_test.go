@@ -53,7 +53,7 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 				"HIVE_ACCESS_KEY="+c.AccessKey, "HIVE_SECRET_KEY="+c.Secret,
 				"HIVE_CHROMIUM="+strings.TrimSpace(browser), "HIVE_SHOTS="+shots, "HIVE_IMAGE=tiny",
 				"HIVE_VICTIM="+strconv.Itoa(victim.PID()), "HIVE_VICTIM_NAME="+filepath.Base(victim.Dir))
-			out, err := cmd.CombinedOutput()
+			out, err := unawareOfNetworks(cmd)
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}

@@ -5,12 +5,13 @@
 //   HIVE_SHOTS          directory for pictures; none are taken without it
 //   HIVE_PATIENCE      how long the browser waits for something, in ms; a minute by default
 //   HIVE_PAGES          directory with pages to use in place of the node's, while one works on them
+// Chromium drops its requests when this host gains or loses an interface, as it does for instances. test/browser_test.go hides those from it.
 import { strict as assert } from 'node:assert';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import axe from 'axe-core';
-import { type Browser, type BrowserContext, chromium, type Page, type Request } from 'playwright-core';
+import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
 
 export const env = (name: string): string => {
 	const value = process.env[name];
@@ -63,8 +64,7 @@ export async function visit(options: { width?: number; height?: number; dark?: b
 	const page = await context.newPage();
 	const faults: string[] = [];
 	page.on('console', (m) => {
-		// The nodes run on this host too, so the browser sees each new network of theirs as a change of its own.
-		if (m.type() === 'error' && !m.text().includes('ERR_NETWORK_CHANGED')) {
+		if (m.type() === 'error') {
 			faults.push(`console: ${m.text()}`);
 		}
 	});
@@ -99,29 +99,9 @@ async function pagesFrom(context: BrowserContext, dir: string): Promise<void> {
 	});
 }
 
-// load loads the console. The browser drops its requests when a node on this host makes a network, so it then loads the page again.
+// load loads the console.
 export async function load(page: Page, url = env('HIVE_CONSOLE')): Promise<void> {
-	for (let tries = 5; tries > 0; tries--) {
-		let dropped = false;
-		const note = (r: Request) => {
-			dropped ||= r.failure()?.errorText === 'net::ERR_NETWORK_CHANGED';
-		};
-		page.on('requestfailed', note);
-		try {
-			await page.goto(url);
-		} catch (e) {
-			if (!String(e).includes('ERR_NETWORK_CHANGED')) {
-				throw e;
-			}
-			dropped = true;
-		} finally {
-			page.off('requestfailed', note);
-		}
-		if (!dropped) {
-			return;
-		}
-	}
-	assert.fail(`the network has changed each time that ${url} was loaded`);
+	await page.goto(url);
 }
 
 // signIn signs in with an access key, by default that of the root user.
