@@ -34,6 +34,7 @@ var kinds = kindTable(slices.Concat(
 	restoreKinds,
 	objectKeyKinds,
 	lifecycleKinds,
+	renameKinds,
 	replicationKinds,
 	uploadKinds,
 	vpcKinds,

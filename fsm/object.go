@@ -129,7 +129,7 @@ func (p *Precondition) of(head *ObjectHead, exists bool, id ObjectID) error {
 
 // PutObject records an object whose bytes are stored. The bytes of the object that it replaces become garbage. It is
 // refused with ErrConflict when the bucket has no open gate with this Born or when its Version or Lock does not fit, with
-// ErrDenied when its bytes have become garbage already, and with the errors of Precondition.
+// ErrDenied when its bytes have become garbage or were renamed already, and with the errors of Precondition.
 type PutObject struct {
 	Bucket BucketName `cbor:"1,keyasint"`
 	Born   uint64     `cbor:"2,keyasint"`
@@ -304,12 +304,12 @@ func dropBytes(w *Writer, old Object, now int64) {
 }
 
 // A proposer that loses the answer to a command may propose it again. The second recording must not turn the command's
-// own blob into garbage, nor refer to a blob that has become garbage.
+// own blob into garbage, nor refer to a blob that has become garbage or that another key has by now.
 
 func sameBlob(a, b *BlobRef) bool { return a != nil && b != nil && a.ID == b.ID }
 
 func notGivenUp(v *View, blob *BlobRef) error {
-	if blob != nil && garbageTable.Has(v, blob.ID.key()) {
+	if blob != nil && (garbageTable.Has(v, blob.ID.key()) || BlobRenamed(v, blob.ID)) {
 		return Errorf(ErrDenied, "%s", blob.ID)
 	}
 	return nil

@@ -73,6 +73,8 @@ var objectGolden = []Command{
 		Bucket: "bucket", Born: 5, Now: 1_700_000_000_124, Marker: NewVersionID(1, [12]byte{2}), Null: true, Class: "STANDARD_IA",
 		Versions: []SeenVersion{{Key: "a/b", Version: NewVersionID(2, [12]byte{3}), Rev: 7}},
 	},
+	&RenameObject{Bucket: "bucket", Born: 5, From: "a/b", FromRev: 7, To: "c", ToRev: new(uint64(6)), Token: "t", Asked: []byte{1}, Now: 1_700_000_000_124},
+	&ForgetRenames{Before: 1_700_000_000_124},
 	&SettleReplica{Bucket: "bucket", Key: "a/b", Version: NewVersionID(1, [12]byte{2}), To: "copies", Changes: 3, As: "other", Failed: true},
 	&TellLateReplicas{Late: []LateReplica{{Copy: NewReplicaKey("bucket", "copies", "a/b", NewVersionID(1, [12]byte{2})), Told: ReplicaTold{Event: "OperationMissedThreshold", Rule: "r", Why: "w"}}}},
 	&QueueReplicas{

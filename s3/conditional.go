@@ -17,21 +17,32 @@ type conditional struct {
 	unmodifiedSince  *time.Time
 }
 
-// check returns nil if the object may be returned, and otherwise the error 412 or 304. Entity tags have priority over
-// dates. Source: RFC 9110, 13.2.2; "GetObject", Amazon S3 API Reference.
+// check returns nil if the object may be returned, and otherwise the error 412 or 304.
 func (c conditional) check(o *fsm.ObjectHead, now time.Time) error {
+	switch name := c.failed(o, now); name {
+	case "":
+		return nil
+	case "If-Match", "If-Unmodified-Since":
+		return preconditionFailed.with("Condition", name)
+	}
+	return unchanged(o)
+}
+
+// failed returns the header whose condition does not hold, or "". Entity tags have priority over dates. Source: RFC 9110, 13.2.2;
+// "GetObject", Amazon S3 API Reference.
+func (c conditional) failed(o *fsm.ObjectHead, now time.Time) string {
 	modified := time.UnixMilli(o.Modified).Truncate(time.Second)
 	switch {
 	case c.match != nil && !etagIn(*c.match, o.ETag()):
-		return preconditionFailed.with("Condition", "If-Match")
+		return "If-Match"
 	case c.match == nil && c.unmodifiedSince != nil && modified.After(*c.unmodifiedSince):
-		return preconditionFailed.with("Condition", "If-Unmodified-Since")
+		return "If-Unmodified-Since"
 	case c.noneMatch != nil && etagIn(*c.noneMatch, o.ETag()):
-		return unchanged(o)
+		return "If-None-Match"
 	case c.noneMatch == nil && c.modifiedSince != nil && !modified.After(*c.modifiedSince) && !c.modifiedSince.After(now):
-		return unchanged(o)
+		return "If-Modified-Since"
 	}
-	return nil
+	return ""
 }
 
 func unchanged(o *fsm.ObjectHead) *protocol.Error {

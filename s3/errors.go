@@ -106,6 +106,7 @@ var (
 	operationAborted    = fault{409, "OperationAborted", "A conflicting conditional operation is currently in progress against this resource. Try again."}
 	pointOwned          = fault{409, "AccessPointAlreadyOwnedByYou", "Your previous request to create the named accesspoint succeeded and you already own it."}
 	preconditionFailed  = fault{412, "PreconditionFailed", "At least one of the pre-conditions you specified did not hold"}
+	tokenMismatch       = fault{400, "IdempotencyParameterMismatch", "Parameters on this idempotent request are inconsistent with parameters used in previous request(s)."}
 	tooManyBuckets      = fault{400, "TooManyBuckets", "You have attempted to create more buckets than allowed"}
 	tooManyPoints       = fault{400, "TooManyAccessPoints", "You have attempted to create more access points than are allowed for an account. For more information, see Amazon Simple Storage Service endpoints and quotas in the AWS General Reference."}
 	serviceUnavailable  = fault{503, "ServiceUnavailable", "Reduce your request rate."}

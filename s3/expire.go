@@ -63,6 +63,11 @@ func (l *Lifecycle) follow(ctx context.Context, i int, g Group) {
 		} else if ctx.Err() == nil {
 			l.Objects.cfg.Log.Warn("lifecycle rules were not applied everywhere: the next pass continues", "index", i, "err", err)
 		}
+		if l.Leads(i) {
+			if err := l.Objects.forgetRenames(ctx, g); err != nil && ctx.Err() == nil {
+				l.Objects.cfg.Log.Warn("old renames are still remembered: the next pass continues", "index", i, "err", err)
+			}
+		}
 		select {
 		case <-tick.After(min(lifecycleLook, max(shortestLook, time.Duration(day)/8))):
 		case <-changed:

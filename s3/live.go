@@ -2,6 +2,8 @@ package s3
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"hive/fsm"
 )
@@ -10,8 +12,8 @@ import (
 const livePage = 1000
 
 // Live yields every blob that a record in this node's state refers to, until yield returns false. A blob that is
-// referred to during the whole call is yielded at least once: blobs only ever move from a part to a manifest, and Live
-// reads the parts first.
+// referred to during the whole call is yielded at least once. Blobs move from a part to a manifest, so Live reads the parts
+// first. And they move to another key, so it reads the renames that happen meanwhile.
 func (s *Service) Live(ctx context.Context, yield func(fsm.BlobRef) bool) error {
 	for _, g := range s.cfg.Index {
 		more, err := liveIn(ctx, s, g, yield)
@@ -42,9 +44,60 @@ func liveIn(ctx context.Context, s *Service, g Group, yield func(fsm.BlobRef) bo
 
 // liveObjects yields the blobs of the objects and of their other versions.
 func liveObjects(ctx context.Context, s *Service, g Group, yield func(fsm.BlobRef) bool) (more bool, err error) {
-	return eachVersion(ctx, s, g, func(x version) bool {
-		return x.Blob == nil || yield(*x.Blob)
+	renames := renameFollower{s: s, g: g}
+	if renames.seen, err = renames.index(); err != nil {
+		return false, err
+	}
+	read := 0
+	var lost error
+	more, err = eachVersion(ctx, s, g, func(x version) (more bool) {
+		more = x.Blob == nil || yield(*x.Blob)
+		if read++; more && read%livePage == 0 { // a slow caller may take longer for all pages than renames are remembered
+			more, lost = renames.catchUp(yield)
+		}
+		return more
 	})
+	if err = errors.Join(err, lost); err != nil || !more {
+		return false, err
+	}
+	return renames.catchUp(yield)
+}
+
+// renameFollower finds the blobs that have moved to another key, which may be on a page that was read already.
+type renameFollower struct {
+	s    *Service
+	g    Group
+	seen uint64 // the index of the last log entry that was looked at
+}
+
+// catchUp yields the blobs of the renames up to now.
+func (f *renameFollower) catchUp(yield func(fsm.BlobRef) bool) (more bool, err error) {
+	now, err := f.index()
+	if err != nil {
+		return false, err
+	}
+	for f.seen < now {
+		var page []fsm.BlobRef
+		err := f.s.local(f.g, func(v *fsm.View) (err error) {
+			page, f.seen, err = fsm.RenamedAfter(v, f.seen, livePage)
+			return err
+		})
+		if err != nil {
+			return false, fmt.Errorf("follow renames: %w", err)
+		}
+		for _, ref := range page {
+			if !yield(ref) {
+				return false, nil
+			}
+		}
+	}
+	return true, nil
+}
+
+// index returns the last log entry that this node has applied.
+func (f *renameFollower) index() (index uint64, err error) {
+	err = f.s.local(f.g, func(v *fsm.View) error { index = v.Index(); return nil })
+	return index, err
 }
 
 // version is an object or another version of one.

@@ -143,7 +143,7 @@ func (s *Service) giveUp(ctx context.Context, t target, blob stored, why error, 
 	recorded := false
 	err := s.view(ctx, t.group, func(v *fsm.View) error {
 		ref := refersTo(v)
-		recorded = ref != nil && ref.ID == blob.blob.ID
+		recorded = ref != nil && ref.ID == blob.blob.ID || fsm.BlobRenamed(v, blob.blob.ID)
 		return nil
 	})
 	switch {

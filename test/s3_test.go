@@ -116,7 +116,13 @@ func s3ByCLI(t *testing.T, c *rig.Cluster) {
 	if out, err := tryAWS(t, n[0], k, "s3api", "head-object", "--bucket", "cli", "--key", "d/big"); err == nil {
 		t.Errorf("moved, and still there: %s", out)
 	}
-	out, err := tryAWS(t, n[0], k, "s3", "rb", "s3://cli")
+	rename := []string{"s3api", "rename-object", "--bucket", "cli", "--rename-source", "e/big", "--destination-if-none-match", "*", "--key"}
+	out, err := tryAWS(t, n[0], k, append(rename, "d/small")...)
+	refused(t, out, err, "PreconditionFailed")
+	awsCLI(t, n[1], k, append(rename, "d/renamed")...)
+	awsCLI(t, n[2], k, "s3", "cp", "s3://cli/d/renamed", dir+"/renamed")
+	sameFile(t, dir+"/renamed", big)
+	out, err = tryAWS(t, n[0], k, "s3", "rb", "s3://cli")
 	refused(t, out, err, "BucketNotEmpty")
 	out, err = tryAWS(t, n[0], k, "s3api", "create-bucket", "--bucket", "No_Bucket.Name")
 	refused(t, out, err, "InvalidBucketName")

@@ -129,7 +129,7 @@ var answered = [...]protocol.Types{
 	{In: (*s3.PutObjectRetentionInput)(nil), Out: (*s3.PutObjectRetentionOutput)(nil)},
 	{In: (*s3.PutObjectTaggingInput)(nil), Out: (*s3.PutObjectTaggingOutput)(nil)},
 	{In: (*s3.PutPublicAccessBlockInput)(nil), Out: (*s3.PutPublicAccessBlockOutput)(nil)},
-	{},
+	{In: (*s3.RenameObjectInput)(nil), Out: (*s3.RenameObjectOutput)(nil)},
 	{In: (*s3.RestoreObjectInput)(nil), Out: (*s3.RestoreObjectOutput)(nil)},
 	{},
 	{},
@@ -735,6 +735,11 @@ func Bind(svc any) protocol.Handlers {
 		PutPublicAccessBlock(context.Context, *principal.Caller, *s3.PutPublicAccessBlockInput) (*s3.PutPublicAccessBlockOutput, error)
 	}); ok {
 		protocol.Bind(h, "PutPublicAccessBlock", s.PutPublicAccessBlock)
+	}
+	if s, ok := svc.(interface {
+		RenameObject(context.Context, *principal.Caller, *s3.RenameObjectInput) (*s3.RenameObjectOutput, error)
+	}); ok {
+		protocol.Bind(h, "RenameObject", s.RenameObject)
 	}
 	if s, ok := svc.(interface {
 		RestoreObject(context.Context, *principal.Caller, *s3.RestoreObjectInput) (*s3.RestoreObjectOutput, error)

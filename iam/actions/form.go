@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"hive/awsd/protocol"
 )
 
 // form appends the resources that a need means, as its arguments tell.
@@ -19,13 +21,14 @@ type shape struct {
 
 // forms has all forms but that of objects, by the name after the dot.
 var forms = map[string]shape{
-	"":       {of: each, least: 0, most: 1},
-	"arn":    {of: byARN, least: 1, most: 1},
-	"id":     {of: byIDs, least: 1, most: 1},
-	"new":    {of: made, least: 2, most: 2, blind: true},
-	"under":  {of: below, least: 1, most: 1, blind: true},
-	"source": {of: copySource, least: 1, most: 1},
-	"made":   {of: withTags, least: 1, most: 1, blind: true},
+	"":        {of: each, least: 0, most: 1},
+	"arn":     {of: byARN, least: 1, most: 1},
+	"id":      {of: byIDs, least: 1, most: 1},
+	"new":     {of: made, least: 2, most: 2, blind: true},
+	"under":   {of: below, least: 1, most: 1, blind: true},
+	"source":  {of: copySource, least: 1, most: 1},
+	"renamed": {of: renameSource, least: 2, most: 2},
+	"made":    {of: withTags, least: 1, most: 1, blind: true},
 }
 
 // plainForm returns the form of a resource part that names none.
@@ -142,4 +145,10 @@ func copySource(t *targets, e *env, dst []target) []target {
 	x := t.kind.object(e, bucket, key, strings.TrimPrefix(query, "versionId="))
 	x.source = true
 	return append(dst, x)
+}
+
+// renameSource appends the object that a rename takes away: object.renamed(Bucket,RenameSource).
+func renameSource(t *targets, e *env, dst []target) []target {
+	bucket := t.arg(e, 0)
+	return append(dst, t.kind.object(e, bucket, protocol.RenameSource(bucket, t.arg(e, 1)), ""))
 }

@@ -130,7 +130,7 @@ func authentication(c *principal.Caller) string {
 
 // resources has the names of resources that do not follow from the name of the operation.
 var resources = map[string]string{
-	"PutObject": "OBJECT", "GetObject": "OBJECT", "HeadObject": "OBJECT", "DeleteObject": "OBJECT", "CopyObject": "OBJECT",
+	"PutObject": "OBJECT", "GetObject": "OBJECT", "HeadObject": "OBJECT", "DeleteObject": "OBJECT", "CopyObject": "OBJECT", "RenameObject": "OBJECT",
 	"CreateBucket": "BUCKET", "HeadBucket": "BUCKET", "DeleteBucket": "BUCKET", "ListObjects": "BUCKET", "ListObjectsV2": "BUCKET",
 	"ListObjectVersions": "BUCKETVERSIONS", "DeleteObjects": "MULTI_OBJECT_DELETE",
 	"CreateMultipartUpload": "UPLOADS", "ListMultipartUploads": "UPLOADS", "UploadPart": "PART", "UploadPartCopy": "PART",
@@ -151,6 +151,8 @@ func operation(s *protocol.Served) string {
 		return "REST." + method + ".BUCKET"
 	case s.Op == "CopyObject" || s.Op == "UploadPartCopy":
 		method = "COPY"
+	case s.Op == "RenameObject":
+		method = "RENAME"
 	}
 	if name := resources[s.Op]; name != "" {
 		return "REST." + method + "." + name

@@ -45,7 +45,7 @@ func eventOf(n *fsm.Noticed) string {
 		switch how := n.Detail["reason"]; how {
 		case "CompleteMultipartUpload":
 			return "s3:ObjectCreated:CompleteMultipartUpload"
-		case "CopyObject":
+		case "CopyObject", "RenameObject":
 			return "s3:ObjectCreated:Copy"
 		case PostReason:
 			return "s3:ObjectCreated:Post"
