@@ -42,6 +42,10 @@ func NewBlobs(entry []byte) (out []BlobRef, err error) {
 		add(c.Object.Blob)
 	case *PutPart:
 		add(c.Part.Blob)
+	case *ReplaceBlobs:
+		for i := range c.Blobs {
+			add(&c.Blobs[i].New)
+		}
 	case *RecordChunks:
 		for i := range c.Chunks {
 			add(&c.Chunks[i].Ref)

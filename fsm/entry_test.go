@@ -11,6 +11,7 @@ func TestEveryNewBlobIsFoundInTheLog(t *testing.T) {
 	ref := BlobRef{ID: BlobID{1}, Size: 7}
 	for _, cmd := range []Command{
 		&PutObject{Object: Object{Blob: &ref}}, &PutPart{Part: Part{Blob: &ref}}, &RecordChunks{Lineage: "l", Chunks: []Chunk{{Ref: ref}}},
+		&ReplaceBlobs{Blobs: []BlobReplacement{{New: ref}}},
 	} {
 		entry, err := EncodeCommand(cmd)
 		if err != nil {
@@ -28,7 +29,7 @@ func TestEveryNewBlobIsFoundInTheLog(t *testing.T) {
 	}
 	slices.Sort(with)
 	// CompleteUpload moves the blobs of parts.
-	if want := []Kind{KindOf(&PutObject{}), KindOf(&PutPart{}), KindOf(&CompleteUpload{}), KindOf(&RecordChunks{})}; !slices.Equal(with, want) {
+	if want := []Kind{KindOf(&PutObject{}), KindOf(&PutPart{}), KindOf(&CompleteUpload{}), KindOf(&ReplaceBlobs{}), KindOf(&RecordChunks{})}; !slices.Equal(with, want) {
 		t.Errorf("commands %v have blobs: NewBlobs must know them", with)
 	}
 }

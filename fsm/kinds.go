@@ -34,6 +34,7 @@ var kinds = kindTable(slices.Concat(
 	restoreKinds,
 	objectKeyKinds,
 	lifecycleKinds,
+	replaceKinds,
 	renameKinds,
 	replicationKinds,
 	uploadKinds,

@@ -74,6 +74,10 @@ var objectGolden = []Command{
 		Versions: []SeenVersion{{Key: "a/b", Version: NewVersionID(2, [12]byte{3}), Rev: 7}},
 	},
 	&RenameObject{Bucket: "bucket", Born: 5, From: "a/b", FromRev: 7, To: "c", ToRev: new(uint64(6)), Token: "t", Asked: []byte{1}, Now: 1_700_000_000_124},
+	&ReplaceBlobs{Bucket: "bucket", Key: "a/b", Version: "null", Now: 1_700_000_000_124, Blobs: []BlobReplacement{{
+		Part: 2, Old: BlobID{1}, New: BlobRef{ID: BlobID{2}, Partition: 1030, K: 6, M: 2, Size: 1 << 20},
+		Owed: []Owed{{Shard: 7, Node: "n-node1", Keepers: []NodeID{"n-node2"}}},
+	}}},
 	&ForgetRenames{Before: 1_700_000_000_124},
 	&SettleReplica{Bucket: "bucket", Key: "a/b", Version: NewVersionID(1, [12]byte{2}), To: "copies", Changes: 3, As: "other", Failed: true},
 	&TellLateReplicas{Late: []LateReplica{{Copy: NewReplicaKey("bucket", "copies", "a/b", NewVersionID(1, [12]byte{2})), Told: ReplicaTold{Event: "OperationMissedThreshold", Rule: "r", Why: "w"}}}},

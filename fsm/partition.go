@@ -16,12 +16,14 @@ type Partitioning struct {
 	Epoch uint64 `cbor:"4,keyasint"`
 	// Former are the encodings of earlier times, which blobs may still have.
 	Former []Encoding `cbor:"5,keyasint,omitempty"`
+	// Cold is the encoding in the partitions from Count on, or nil if there are none: see AddColdPartitions.
+	Cold *Encoding `cbor:"6,keyasint,omitempty"`
 }
 
 // Partition lists the nodes that hold the blobs of a partition.
 type Partition struct {
 	Meta
-	// Nodes receive new shards, by shard number. There are K+M of them, all different.
+	// Nodes receive new shards, by shard number. There are as many as Partitioning.Width says, all different.
 	Nodes []NodeID `cbor:"1,keyasint"`
 	// Old are nodes that may still hold shards which Nodes lack. Reads and deletions ask them too. Old is empty unless
 	// the partition is being moved. Until then, a node that is in Nodes but not in Old still lacks its shards.
@@ -132,9 +134,9 @@ func tableAt(v *View, epoch uint64) (Partitioning, error) {
 	return table, nil
 }
 
-// checkRow refuses an unknown partition, and a list that does not name K+M different nodes.
+// checkRow refuses an unknown partition, and a list that does not name another node for each shard.
 func (t Partitioning) checkRow(partition uint16, nodes []NodeID) error {
-	if partition >= t.Count || len(nodes) != int(t.K)+int(t.M) {
+	if int(partition) >= t.All() || len(nodes) != t.Width(int(partition)) {
 		return Errorf(ErrInvalid, "partition %d", partition)
 	}
 	for j, n := range nodes {
@@ -249,4 +251,5 @@ var partitionKinds = []KindEntry{
 	{Kind: 102, Class: Control, New: func() Command { return &SettlePartitions{} }},
 	{Kind: 103, Class: Control, New: func() Command { return &FillPartitions{} }},
 	{Kind: 104, Class: Control, New: func() Command { return &GrowPartitions{} }},
+	{Kind: 105, Class: Control, New: func() Command { return &AddColdPartitions{} }},
 }

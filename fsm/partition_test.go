@@ -149,3 +149,36 @@ func TestAGrownPartitionIsSettledWhenAllNewNodesHaveTheirShards(t *testing.T) {
 		}
 	}
 }
+
+func TestColdPartitionsAreWiderAndAddedOnce(t *testing.T) {
+	g := fsmtest.New(t, fsm.Control)
+	nodes := []fsm.NodeID{"n-a", "n-b", "n-c"}
+	propose := func(name string, cmd fsm.Command, want error) {
+		t.Helper()
+		if err := g.Propose(t.Context(), cmd); !errors.Is(err, want) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	cold := func(epoch uint64, k, m uint8, rows ...uint16) fsm.Command {
+		return &fsm.AddColdPartitions{Epoch: epoch, K: k, M: m, Nodes: nodes, Rows: rows}
+	}
+	move := func(partition uint16, to ...fsm.NodeID) fsm.Command {
+		return &fsm.MovePartitions{Epoch: 2, Moves: []fsm.PartitionMove{{Partition: partition, Nodes: to}}}
+	}
+	propose("the first table", &fsm.InstallPartitions{K: 1, M: 1, Nodes: nodes, Rows: []uint16{0, 1, 1, 2}}, nil)
+	propose("stale", cold(9, 2, 1, 0, 1, 2, 0, 1, 2), fsm.ErrConflict)
+	propose("no more data shards", cold(1, 1, 2, 0, 1, 2, 0, 1, 2), fsm.ErrInvalid)
+	propose("less parity", cold(1, 3, 0, 0, 1, 2, 0, 1, 2), fsm.ErrInvalid)
+	propose("one partition", cold(1, 2, 1, 0, 1, 2), fsm.ErrInvalid)
+	propose("unknown node", cold(1, 2, 1, 0, 1, 2, 0, 1, 3), fsm.ErrInvalid)
+	propose("one node twice", cold(1, 2, 1, 0, 1, 2, 0, 1, 1), fsm.ErrInvalid)
+	propose("good", cold(1, 2, 1, 0, 1, 2, 2, 0, 1), nil)
+	propose("again", cold(2, 2, 1, 0, 1, 2, 2, 0, 1), fsm.ErrExists)
+	if p, table := partition(t, g, 3); !slices.Equal(p.Nodes, []fsm.NodeID{"n-c", "n-a", "n-b"}) || table.All() != 4 || table.NodesNeeded() != 3 {
+		t.Errorf("%+v %+v", p, table)
+	}
+	propose("an ordinary partition with the cold width", move(1, nodes...), fsm.ErrInvalid)
+	propose("a cold partition with the ordinary width", move(2, nodes[:2]...), fsm.ErrInvalid)
+	propose("behind the cold partitions", move(4, nodes...), fsm.ErrInvalid)
+	propose("a cold partition", move(2, "n-a", "n-b", "n-d"), nil)
+}

@@ -49,13 +49,17 @@ func (c *GrowPartitions) Check(v *View) error {
 	return nil
 }
 
-func (c *GrowPartitions) row(i int) (nodes []NodeID, ok bool) {
-	width := int(c.K) + int(c.M)
-	for _, n := range c.Rows[i*width : (i+1)*width] {
-		if int(n) >= len(c.Nodes) {
+func (c *GrowPartitions) row(i int) ([]NodeID, bool) {
+	return rowOf(c.Nodes, c.Rows, int(c.K)+int(c.M), i)
+}
+
+// rowOf returns the nodes of a partition, from a list with width indexes into all for each.
+func rowOf(all []NodeID, rows []uint16, width, i int) (nodes []NodeID, ok bool) {
+	for _, n := range rows[i*width : (i+1)*width] {
+		if int(n) >= len(all) {
 			return nil, false
 		}
-		nodes = append(nodes, c.Nodes[n])
+		nodes = append(nodes, all[n])
 	}
 	return nodes, true
 }

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -21,6 +22,7 @@ type Lifecycle struct {
 	Leads   func(group int) bool   // whether this node leads an index group
 	Day     func() time.Duration   // the length of a day in rules; 0 means 24 hours
 	Changed func() <-chan struct{} // closed when Day may have changed
+	Cold    ColdBlobs
 }
 
 const (
@@ -37,9 +39,20 @@ func (l *Lifecycle) Run(ctx context.Context) error {
 	all, ctx := errgroup.WithContext(ctx)
 	for i, g := range l.Objects.cfg.Index {
 		all.Go(func() error { l.follow(ctx, i, g); return nil })
+		all.Go(func() error { l.cool(ctx, i, g); return nil })
 	}
 	return all.Wait()
 }
+
+func (l *Lifecycle) day() lifecycleDay { return cmp.Or(lifecycleDay(l.Day()), fullDay) }
+
+// look returns how often a leader looks whether a pass is due.
+func (d lifecycleDay) look() time.Duration {
+	return min(lifecycleLook, max(shortestLook, time.Duration(d)/8))
+}
+
+// number returns the number of the day at a time in Unix ms.
+func (d lifecycleDay) number(at int64) int64 { return at / time.Duration(d).Milliseconds() }
 
 // round identifies what a pass was based on. After a complete pass, another one is needed only on the next day or after a
 // change of a configuration.
@@ -52,10 +65,7 @@ type round struct {
 func (l *Lifecycle) follow(ctx context.Context, i int, g Group) {
 	var done round
 	for ctx.Err() == nil {
-		changed, day := l.Changed(), lifecycleDay(l.Day())
-		if day == 0 {
-			day = fullDay
-		}
+		changed, day := l.Changed(), l.day()
 		if !l.Leads(i) {
 			done = round{}
 		} else if next, err := l.Objects.sweepAll(ctx, sweeping{group: g, day: day, leads: func() bool { return l.Leads(i) }}, done); err == nil {
@@ -69,7 +79,7 @@ func (l *Lifecycle) follow(ctx context.Context, i int, g Group) {
 			}
 		}
 		select {
-		case <-tick.After(min(lifecycleLook, max(shortestLook, time.Duration(day)/8))):
+		case <-tick.After(day.look()):
 		case <-changed:
 		case <-ctx.Done():
 		}
@@ -85,7 +95,7 @@ type sweeping struct {
 
 // sweepAll makes a pass over the buckets with rules, unless done shows that none is due. It returns what it was based on.
 func (s *Service) sweepAll(ctx context.Context, p sweeping, done round) (round, error) {
-	now := round{day: p.day, number: s.agreed(ctx) / time.Duration(p.day).Milliseconds()}
+	now := round{day: p.day, number: p.day.number(s.agreed(ctx))}
 	var buckets []fsm.BucketName
 	err := s.local(s.cfg.Control, func(v *fsm.View) error {
 		for key, config := range fsm.BucketConfigs.From(v, "") {
@@ -212,6 +222,9 @@ func (s *Service) applyVersions(ctx context.Context, w *sweep, class string, due
 		if cmd.Marker, cmd.Null, err = s.newVersion(w.group, gate, ids...); err == nil {
 			err = w.group.Propose(ctx, cmd)
 		}
+	}
+	if class != "" {
+		s.transitions.Add(1)
 	}
 	return err
 }

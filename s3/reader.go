@@ -14,6 +14,7 @@ type piece struct {
 	ref    fsm.BlobRef
 	off, n int64
 	crypt  sealing // without a cipher if the blob is not encrypted
+	part   int     // its place in the manifest
 }
 
 // pieces returns the ranges of blobs that make up the selected range of an object.
@@ -22,14 +23,14 @@ func (a *answer) pieces() []piece {
 		if a.object.Blob == nil || a.span.length == 0 {
 			return nil
 		}
-		return []piece{{*a.object.Blob, a.span.off, a.span.length, sealing{cipher: a.cipher, size: a.object.Size}}}
+		return []piece{{*a.object.Blob, a.span.off, a.span.length, sealing{cipher: a.cipher, size: a.object.Size}, 0}}
 	}
 	var out []piece
 	at, end := int64(0), a.span.off+a.span.length
-	for _, p := range a.parts {
+	for i, p := range a.parts {
 		from, to := max(a.span.off, at), min(end, at+p.Size)
 		if p.Blob != nil && from < to {
-			out = append(out, piece{*p.Blob, from - at, to - from, sealing{a.cipher, p.Salt, p.Size}})
+			out = append(out, piece{*p.Blob, from - at, to - from, sealing{a.cipher, p.Salt, p.Size}, i})
 		}
 		at += p.Size
 	}
@@ -46,7 +47,7 @@ func (s *Service) open(ctx context.Context, t target, a *answer) (io.ReadCloser,
 	case 1:
 		return s.openPiece(ctx, pieces[0])
 	}
-	r := &joinedReader{ctx: ctx, s: s, t: t, rest: pieces}
+	r := &joinedReader{ctx: ctx, s: s, t: t, upload: a.object.Upload, rest: pieces}
 	if err := r.next(); err != nil {
 		return nil, err
 	}
@@ -67,11 +68,12 @@ func (s *Service) openPiece(ctx context.Context, p piece) (io.ReadCloser, error)
 
 // joinedReader reads the parts of an object one after the other.
 type joinedReader struct {
-	ctx  context.Context //nolint:containedctx // context of the request that is being answered
-	s    *Service
-	t    target
-	cur  io.ReadCloser // nil at the end
-	rest []piece
+	ctx    context.Context //nolint:containedctx // context of the request that is being answered
+	s      *Service
+	t      target
+	upload fsm.UploadID
+	cur    io.ReadCloser // nil at the end
+	rest   []piece
 }
 
 // next opens the next part. It returns io.EOF after the last one.
@@ -89,8 +91,27 @@ func (r *joinedReader) next() error {
 	p := r.rest[0]
 	r.rest = r.rest[1:]
 	var err error
+	if r.cur, err = r.s.openPiece(r.ctx, p); err == nil {
+		return nil
+	}
+	moved, unknown := r.moved(p)
+	if moved == nil {
+		return errors.Join(err, unknown)
+	}
+	p.ref = *moved
 	r.cur, err = r.s.openPiece(r.ctx, p)
 	return err
+}
+
+// moved returns the blob that a part has by now, or nil if it has no other. A part can move to the cold places during a long download.
+func (r *joinedReader) moved(p piece) (ref *fsm.BlobRef, err error) {
+	err = r.s.view(r.ctx, r.t.group, func(v *fsm.View) error {
+		if m, ok := fsm.Manifests.Get(v, r.upload); ok && m.Parts[p.part].Blob.ID != p.ref.ID {
+			ref = m.Parts[p.part].Blob
+		}
+		return nil
+	})
+	return ref, err
 }
 
 func (r *joinedReader) Read(p []byte) (int, error) {

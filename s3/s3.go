@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -74,6 +75,8 @@ type Service struct {
 	md5     *multimd5.Hasher
 	parsed  parsed
 	rules   sync.Map // parsedRules by fsm.BucketName
+
+	transitions atomic.Uint64 // how often lifecycle rules have changed storage classes through this node
 
 	watched   fsm.Source // the control group's state, if it tells its changes; else nil
 	rulesKept fsm.Kept[map[fsm.BucketName][]ReplicationRule]

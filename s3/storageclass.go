@@ -6,8 +6,8 @@ import (
 	"hive/fsm"
 )
 
-// Storage classes are names: Hive keeps the bytes of all classes in the same way. But objects of the archive classes must
-// be restored before they can be read, as in S3 (restore.go).
+// The bytes of all classes below the standard ones move to the cold places, if the cluster has some (cool.go). Objects of the archive classes
+// must be restored before they can be read, as in S3 (restore.go).
 
 // storageClasses are those that an object can have. A lifecycle rule moves objects only to a class with a higher number.
 var storageClasses = map[types.StorageClass]int{
@@ -27,6 +27,11 @@ func checkClass(class types.StorageClass) error {
 // colder reports whether a lifecycle rule may move an object to a class.
 func colder(h *fsm.ObjectHead, class types.TransitionStorageClass) bool {
 	return storageClasses[types.StorageClass(class)] > storageClasses[types.StorageClass(listedClass(h))]
+}
+
+// isCold reports whether an object's class is one for rarely read objects.
+func isCold(h *fsm.ObjectHead) bool {
+	return storageClasses[types.StorageClass(h.Class)] > storageClasses[types.StorageClassStandard]
 }
 
 // storedClass returns the storage class as records have it.

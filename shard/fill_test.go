@@ -16,7 +16,7 @@ func (r *rig) form(members ...fsm.NodeID) {
 	r.t.Helper()
 	r.propose(r.control, &fsm.InitCluster{
 		Cluster: fsm.Cluster{ID: "c-1", Settings: fsm.Settings{Epoch: 1}}, Member: fsm.Member{ID: members[0]},
-		Token: fsm.Token{ID: "t", UsesLeft: 9, Expires: 10},
+		Token: fsm.Token{ID: "t", UsesLeft: 20, Expires: 10},
 	})
 	for _, m := range members[1:] {
 		r.join(m)

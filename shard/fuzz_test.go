@@ -119,7 +119,7 @@ func FuzzSealedRecords(f *testing.F) {
 		}
 		for s := range d.index {
 			d.holds(s.id)
-			d.refOf(s, 16)
+			d.refOf(s, &Table{Partitioning: fsm.Partitioning{Count: 16}})
 			if err := d.deleteSync(deletion{id: s.id, shard: wholeBlob, k: 2, m: 1, size: sizeUnknown}); err != nil {
 				t.Fatal(err)
 			}

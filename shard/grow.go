@@ -10,7 +10,8 @@ import (
 // the load even, as far as the present places allow. PlanMoves improves that later.
 func PlanGrowth(t *Table, members []Node, to Profile, free func(fsm.NodeID) bool) (*fsm.GrowPartitions, error) {
 	width := int(to.K) + int(to.M)
-	m := newMover(t, members, Spreading{Free: free})
+	m := newMover(members, Spreading{Free: free})
+	m.load = t.tiers().of(t, 0)
 	if width > maxShards || len(m.takers) < width {
 		return nil, fsm.Errorf(fsm.ErrInvalid, "%v on %d nodes", to, len(m.takers))
 	}

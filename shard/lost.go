@@ -8,9 +8,8 @@ import (
 
 // LostWithout counts the partitions with blobs that have too few shards once some nodes are gone.
 func (t *Table) LostWithout(gone func(fsm.NodeID) bool) (partitions int) {
-	encodings := append([]fsm.Encoding{{K: t.K, M: t.M}}, t.Former...)
-	for _, row := range t.Rows {
-		if slices.ContainsFunc(encodings, func(e fsm.Encoding) bool { return t.lost(row, e, gone) }) {
+	for part, row := range t.Rows {
+		if slices.ContainsFunc(t.Encodings(part), func(e fsm.Encoding) bool { return t.lost(row, e, gone) }) {
 			partitions++
 		}
 	}

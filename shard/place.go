@@ -130,15 +130,11 @@ func score(n Node, part uint16) float64 {
 // places that nobody can take. free reports which members can take a place now. Each partition gets one new node at a
 // time, and that node itself reports when it has its shards. PlanFill returns nil when there is nothing to do.
 func PlanFill(t *Table, members []Node, free func(fsm.NodeID) bool) *fsm.FillPartitions {
-	f := filler{t: t, members: members, free: free, load: map[fsm.NodeID]float64{}, zones: map[fsm.NodeID]string{}}
+	f := filler{t: t, members: members, free: free, zones: map[fsm.NodeID]string{}}
 	for _, n := range members {
 		f.zones[n.ID] = n.Zone
 	}
-	for _, row := range t.Rows {
-		for _, n := range row.Nodes {
-			f.load[n]++
-		}
-	}
+	loads := t.tiers()
 	cmd := &fsm.FillPartitions{Epoch: t.Epoch}
 	done := map[int]bool{}
 	for _, gone := range slices.Sorted(slices.Values(t.nodes)) { // one at a time, so that its hints can then be delivered
@@ -150,6 +146,7 @@ func PlanFill(t *Table, members []Node, free func(fsm.NodeID) bool) *fsm.FillPar
 			if place < 0 || done[part] || len(cmd.Fills) == maxFills || f.waits(row) {
 				continue
 			}
+			f.load = loads.of(t, part)
 			if fill, ok := f.fill(row, place); ok {
 				fill.Partition, done[part] = uint16(part), true
 				cmd.Fills = append(cmd.Fills, fill)
@@ -169,7 +166,7 @@ type filler struct {
 	t       *Table
 	members []Node
 	free    func(fsm.NodeID) bool
-	load    map[fsm.NodeID]float64 // number of places of each node
+	load    map[fsm.NodeID]float64 // number of places of each node, in the tier of the present partition
 	zones   map[fsm.NodeID]string
 }
 

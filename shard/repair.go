@@ -361,7 +361,7 @@ func (s *Store) identifyRotten() {
 	}
 	for rot := range s.repair.takeRotten() {
 		for _, d := range s.local.served() {
-			if ref, ok := d.refOf(rot, table.Count); ok {
+			if ref, ok := d.refOf(rot, table); ok {
 				s.repair.add(ref)
 			}
 		}
@@ -369,7 +369,7 @@ func (s *Store) identifyRotten() {
 }
 
 // refOf reads the blob's Ref from the last record of a shard.
-func (d *disk) refOf(s slot, partitions uint16) (Ref, bool) {
+func (d *disk) refOf(s slot, table *Table) (Ref, bool) {
 	for seq := s.seq(); ; seq++ {
 		p, ok := d.lookup(slotOf(s.id, s.shard(), seq))
 		if !ok {
@@ -384,7 +384,7 @@ func (d *disk) refOf(s slot, partitions uint16) (Ref, bool) {
 		}
 		h, _, err := seg.readHeader(p.off, p.length(), make([]byte, recordRoom))
 		err = errors.Join(err, seg.drop())
-		ref := Ref{ID: h.id, Partition: h.key.partition(partitions), K: h.k, M: h.m, Size: h.size}
+		ref := Ref{ID: h.id, Partition: table.partitionOf(h.key, h.k), K: h.k, M: h.m, Size: h.size}
 		return ref, err == nil && checkRef(ref) == nil
 	}
 }

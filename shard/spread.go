@@ -30,13 +30,14 @@ func PlanMoves(t *Table, members []Node, want Spreading) (cmd *fsm.MovePartition
 			return nil, true
 		}
 	}
-	m := newMover(t, members, want)
+	m, loads := newMover(members, want), t.tiers()
 	cmd = &fsm.MovePartitions{Epoch: t.Epoch}
 	for aim := range aims {
 		for part, row := range t.Rows {
 			if len(cmd.Moves) == maxMoves {
 				break
 			}
+			m.load = loads.of(t, part)
 			if place, to := m.move(row.Nodes, aim); to != "" {
 				nodes := slices.Clone(row.Nodes)
 				m.change(nodes, place, to)
@@ -79,12 +80,12 @@ type mover struct {
 	even    bool
 	nodes   map[fsm.NodeID]Node
 	drained map[fsm.NodeID]bool
-	takers  []Node // nodes that can get places
-	load    map[fsm.NodeID]float64
+	takers  []Node                 // nodes that can get places
+	load    map[fsm.NodeID]float64 // in the tier of the present partition
 }
 
-func newMover(t *Table, members []Node, want Spreading) *mover {
-	m := &mover{even: want.Even, nodes: map[fsm.NodeID]Node{}, drained: map[fsm.NodeID]bool{}, load: map[fsm.NodeID]float64{}}
+func newMover(members []Node, want Spreading) *mover {
+	m := &mover{even: want.Even, nodes: map[fsm.NodeID]Node{}, drained: map[fsm.NodeID]bool{}}
 	for _, n := range want.Drained {
 		m.drained[n] = true
 	}
@@ -92,14 +93,9 @@ func newMover(t *Table, members []Node, want Spreading) *mover {
 		if n.Weight <= 0 {
 			n.Weight = 1
 		}
-		m.nodes[n.ID], m.load[n.ID] = n, 0
+		m.nodes[n.ID] = n
 		if !m.drained[n.ID] && want.Free(n.ID) && (len(want.To) == 0 || slices.Contains(want.To, n.ID)) {
 			m.takers = append(m.takers, n)
-		}
-	}
-	for _, row := range t.Rows {
-		for _, n := range row.Nodes {
-			m.load[n]++
 		}
 	}
 	return m

@@ -12,7 +12,7 @@ import (
 // Table is the table of partitions at one epoch.
 type Table struct {
 	fsm.Partitioning
-	Rows  []fsm.Partition // by partition
+	Rows  []fsm.Partition // by partition, the cold ones last
 	nodes []fsm.NodeID    // nodes in the rows
 	// here has those of nodes that are members of the cluster. The places of the others are vacant.
 	here map[fsm.NodeID]bool
@@ -24,7 +24,7 @@ func LoadTable(v *fsm.View) (*Table, error) {
 	if !ok {
 		return nil, ErrNoTable
 	}
-	t := &Table{Partitioning: head, Rows: make([]fsm.Partition, head.Count)}
+	t := &Table{Partitioning: head, Rows: make([]fsm.Partition, head.All())}
 	for i := range t.Rows {
 		if t.Rows[i], ok = fsm.PartitionOf(v, uint16(i)); !ok {
 			return nil, fmt.Errorf("partition %d has no record: %w", i, fsm.ErrStateCorrupt)
@@ -108,13 +108,12 @@ func (t *Table) Places() (all, vacant, filling int) {
 // HeldBy counts the partitions in which a node has a place, and those of them in which some blob would have too few shards
 // without it.
 func (t *Table) HeldBy(node fsm.NodeID) (held, needed int) {
-	encodings := append([]fsm.Encoding{{K: t.K, M: t.M}}, t.Former...)
-	for _, row := range t.Rows {
+	for part, row := range t.Rows {
 		if !slices.Contains(row.Nodes, node) {
 			continue
 		}
 		held++
-		if slices.ContainsFunc(encodings, func(e fsm.Encoding) bool { return t.needs(row, node, e) }) {
+		if slices.ContainsFunc(t.Encodings(part), func(e fsm.Encoding) bool { return t.needs(row, node, e) }) {
 			needed++
 		}
 	}

@@ -35,18 +35,25 @@ func (s *Store) write(ctx context.Context, w *writer, r io.Reader) (Ref, []Owed,
 	if err != nil {
 		return Ref{}, nil, err
 	}
-	w.ref = Ref{Partition: w.key.partition(table.Count), K: table.K, M: table.M}
+	k, m := table.K, table.M
+	if w.cold {
+		if table.Cold == nil {
+			return Ref{}, nil, fmt.Errorf("cold partitions: %w", ErrNoTable)
+		}
+		k, m = table.Cold.K, table.Cold.M
+	}
+	w.ref = Ref{Partition: table.partitionOf(w.key, k), K: k, M: m}
 	if _, err := io.ReadFull(s.cfg.Rand, w.ref.ID[:]); err != nil {
 		return Ref{}, nil, fmt.Errorf("blob id: %w", err)
 	}
-	p, err := table.of(w.ref.Partition, int(table.K)+int(table.M))
+	p, err := table.of(w.ref.Partition, int(k)+int(m))
 	if err != nil {
 		return Ref{}, nil, err
 	}
 	w.nodes = p.nodes
 	w.enc = encoder{
 		src: &source{r: r}, coders: s.coders, pools: s.pools,
-		shape: shape{k: int(table.K), m: int(table.M), size: w.size},
+		shape: shape{k: int(k), m: int(m), size: w.size},
 	}
 	if empty, err := w.empty(); empty || err != nil {
 		return w.ref, nil, err
@@ -79,6 +86,7 @@ type writer struct {
 	begun bool // something was sent to a node
 	// around is set to leave out nodes with a full disk.
 	around bool
+	cold   bool // see WriteCold
 	// doubtful is set when too few nodes seem to be up, so that all of them are tried.
 	doubtful bool
 }
@@ -393,78 +401,6 @@ func (w *writer) passOverLeft() error {
 		}
 	}
 	return nil
-}
-
-// keep stores the planned hints on their keepers. If a keeper fails, keep ends its lane and returns false.
-func (w *writer) keep(ctx context.Context, last *band, plan map[int][]int, have map[[2]int]bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, patience*w.s.cfg.WriteHedge)
-	defer cancel()
-	var todo [][2]int
-	for shard, kept := range plan {
-		for _, keeper := range kept {
-			if !have[[2]int{shard, keeper}] {
-				todo = append(todo, [2]int{shard, keeper})
-			}
-		}
-	}
-	errs := make([]error, len(todo))
-	var wg sync.WaitGroup
-	for i, hint := range todo {
-		wg.Go(func() { errs[i] = w.bring(ctx, last, uint8(hint[0]), w.nodes[hint[1]]) })
-	}
-	wg.Wait()
-	for i, hint := range todo {
-		if errs[i] != nil {
-			w.lanes[hint[1]].err = errs[i] // the first lanes are those of the shards' own nodes, in order
-			continue
-		}
-		have[hint] = true
-	}
-	return errors.Join(errs...) == nil
-}
-
-// bring stores a shard as a hint on a keeper. It takes the shard from memory if the blob is a single band, and
-// otherwise reconstructs it from the other nodes.
-func (w *writer) bring(ctx context.Context, last *band, shard uint8, keeper fsm.NodeID) error {
-	if last.seq == 0 {
-		return w.s.put(ctx, keeper, w.record(last, shard, hintRecord))
-	}
-	return w.s.rebuild(ctx, rebuilding{ref: w.ref, key: w.key, shard: shard, to: keeper, kind: hintRecord})
-}
-
-// owed returns the plan in the form in which the index records it.
-func (w *writer) owed(plan map[int][]int) (out []Owed) {
-	for shard := range w.nodes {
-		kept, missing := plan[shard]
-		if !missing {
-			continue
-		}
-		o := Owed{Shard: uint8(shard), Node: w.nodes[shard]}
-		for _, keeper := range kept {
-			o.Keepers = append(o.Keepers, w.nodes[keeper])
-		}
-		out = append(out, o)
-	}
-	return out
-}
-
-// moved adds what is owed to nodes that have got a place since the write began: they may have looked for their shards already.
-func (w *writer) moved(owed []Owed) ([]Owed, error) {
-	table, err := w.s.tables.get()
-	if err != nil {
-		return nil, err
-	}
-	for shard, node := range w.nodes {
-		now := table.Rows[w.ref.Partition].Nodes[shard]
-		known := slices.ContainsFunc(owed, func(o Owed) bool { return int(o.Shard) == shard })
-		if now != node && !known {
-			owed = append(owed, Owed{Shard: uint8(shard), Node: now, Keepers: []fsm.NodeID{node}})
-		}
-	}
-	for shard := len(w.nodes); shard < int(w.ref.K)+int(table.Parity(w.ref.K, w.ref.M)); shard++ { // the cluster has grown
-		owed = append(owed, Owed{Shard: uint8(shard), Node: table.Rows[w.ref.Partition].Nodes[shard], Keepers: w.nodes[:1]})
-	}
-	return owed, nil
 }
 
 func (w *writer) failures() error {

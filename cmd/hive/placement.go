@@ -20,7 +20,7 @@ func placementCommand() *cli.Command {
 		Description: `A node that joins later keeps no objects until they are spread again. Objects stay readable and writable
 meanwhile. Nodes copy at most 64 MiB a second.`,
 		Subcommands: []*cli.Command{
-			placementPlanCommand(), placementApplyCommand(), placementStatusCommand(), placementGrowCommand(),
+			placementPlanCommand(), placementApplyCommand(), placementStatusCommand(), placementGrowCommand(), placementColdCommand(),
 			placementSwitchCommand(admin.PlacementPause, "begin no further moves"), placementSwitchCommand(admin.PlacementResume, "go on after a pause"),
 		},
 	}
@@ -148,6 +148,37 @@ Examples:
 	}
 }
 
+func placementColdCommand() *cli.Command {
+	var dir string
+	var yes bool
+	return &cli.Command{
+		Name: "cold", Usage: "add places in which objects of cold storage classes take less room",
+		Description: `With eight nodes, such objects take 1.33 bytes for each byte instead of 1.67, and survive the same losses. In three
+zones it takes nine nodes, and they take 1.5. The cluster then always needs that many nodes: this cannot be undone.
+
+Examples:
+  hive placement cold
+  hive placement cold --yes`,
+		Flags: []cli.Flag{dirFlag(&dir), yesFlag(&yes)},
+		Action: func(c *cli.Context) error {
+			if err := arguments(c, 0, 0); err != nil {
+				return err
+			}
+			var p admin.Placement
+			if err := ask(c, dir, "GET", placementPath, nil, &p); err != nil {
+				return err
+			}
+			if p.ColdGrowth != "" {
+				outputOf(c).say("cold objects go from %s to %s, for ever", p.Profile, p.ColdGrowth)
+				if err := confirm(c, yes); err != nil {
+					return err
+				}
+			}
+			return changePlacement(c, dir, admin.PlacementChange{Action: admin.PlacementCold})
+		},
+	}
+}
+
 func placementSwitchCommand(action, usage string) *cli.Command {
 	var dir string
 	return &cli.Command{
@@ -196,6 +227,12 @@ func answerPlacement(c *cli.Context, p admin.Placement) error {
 		fmt.Fprintf(w, "%s, %s: %d being copied, %d to move (about %s)\n", p.Profile, p.State, p.Moving, p.Moves, words.Size(p.Bytes))
 		if p.Growth != "" {
 			fmt.Fprintf(w, "The nodes allow %s: `hive placement grow`\n", p.Growth)
+		}
+		if p.Cold != "" {
+			fmt.Fprintf(w, "Objects of cold storage classes get %s\n", p.Cold)
+		}
+		if p.ColdGrowth != "" {
+			fmt.Fprintf(w, "The nodes allow %s for objects of cold storage classes: `hive placement cold`\n", p.ColdGrowth)
 		}
 	})
 }

@@ -76,7 +76,7 @@ type Places struct {
 	All     int `json:"all"`
 	Vacant  int `json:"vacant"`  // their nodes were removed, and no other node has them yet
 	Filling int `json:"filling"` // their new nodes are rebuilding the shards
-	Each    int `json:"each"`    // number of nodes that a partition needs
+	Each    int `json:"each"`    // number of nodes that the widest partition needs
 
 	// Growth is the profile for which the cluster has enough nodes by now, such as RS(2,1); "" if that is the present one.
 	Growth string `json:"growth,omitempty"`

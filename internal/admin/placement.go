@@ -12,6 +12,9 @@ type Placement struct {
 	Bytes   int64           `json:"bytes"`            // what they have, as far as this node can tell
 	Growth  string          `json:"growth,omitempty"` // see Places
 	Nodes   []PlacementNode `json:"nodes"`
+
+	Cold       string `json:"cold,omitempty"`        // the profile of the places for cold objects, if there are some
+	ColdGrowth string `json:"cold_growth,omitempty"` // the one that the nodes allow, if there are none
 }
 
 // PlacementNode is a node that keeps objects. A place is a shard of a partition.
@@ -37,7 +40,7 @@ const (
 
 // PlacementChange is the body of POST /v1/placement.
 type PlacementChange struct {
-	Action  string       `json:"action"`            // apply, pause, resume or grow
+	Action  string       `json:"action"`            // apply, pause, resume, grow or cold
 	Without []fsm.NodeID `json:"without,omitempty"` // for apply: nodes that are to keep no objects
 }
 
@@ -47,4 +50,5 @@ const (
 	PlacementPause  = "pause"
 	PlacementResume = "resume"
 	PlacementGrow   = "grow"
+	PlacementCold   = "cold"
 )

@@ -115,7 +115,7 @@ func (b blobs) Places() *admin.Places {
 	if err != nil {
 		return nil // the table does not exist yet
 	}
-	out := &admin.Places{Each: int(table.K) + int(table.M)}
+	out := &admin.Places{Each: table.NodesNeeded()}
 	out.All, out.Vacant, out.Filling = table.Places()
 	if err := b.n.control.View(func(v *fsm.View) error { out.Growth = growthOf(table, v); return nil }); err != nil {
 		return nil // the state is closed
@@ -149,6 +149,37 @@ func (b blobs) Growth(v *fsm.View) (fsm.Command, error) {
 	return plan, nil
 }
 
+// Cold plans with the nodes that are to keep objects. All of them have to be alive.
+func (b blobs) Cold(v *fsm.View) (fsm.Command, error) {
+	table, err := shard.LoadTable(v)
+	if err != nil {
+		return nil, err
+	}
+	members := keepingNodes(v)
+	to, ok := table.ColdProfile(members)
+	_, grows := table.Growth(len(members))
+	switch {
+	case table.Cold != nil:
+		return nil, errors.New("the cluster has cold places already")
+	case grows:
+		return nil, errors.New("give all objects their shards first: `hive placement grow`")
+	case !ok:
+		return nil, errors.New("cold places need 8 nodes that keep objects, or 9 in three zones, with the zones of about equal size: join others first")
+	}
+	for _, m := range members {
+		if !b.n.alive(m.ID) {
+			return nil, fmt.Errorf("all nodes have to be alive, and %s is not", m.ID)
+		}
+	}
+	return shard.PlanCold(table, members, to)
+}
+
+// keepingNodes is objectNodes without those that are to keep no objects.
+func keepingNodes(v *fsm.View) []shard.Node {
+	drained := fsm.PlacingOf(v).Drained
+	return slices.DeleteFunc(objectNodes(v), func(n shard.Node) bool { return slices.Contains(drained, n.ID) })
+}
+
 // Damage returns the store's counters and does not read the disk.
 func (b blobs) Damage() (rotten, unsafe int) {
 	store := b.n.blobs.store.Load()
@@ -168,7 +199,7 @@ func (b blobs) HeldBy(node fsm.NodeID) (out operator.Holdings, err error) {
 		}
 		if err == nil {
 			out.Partitions, out.Needed = table.HeldBy(node)
-			out.Of = int(table.Count)
+			out.Of = table.All()
 			for _, row := range table.Rows {
 				if slices.Contains(row.Old, node) && !slices.Contains(row.Nodes, node) {
 					out.Giving++
@@ -190,6 +221,11 @@ func (b blobs) Placement(v *fsm.View, wish fsm.Placing) (out admin.Placement, er
 	moves, after := shard.Forecast(table, members, shard.Spreading{Even: wish.Spread, Drained: wish.Drained, Free: b.n.takesPlaces})
 	load, replaced := table.Load(), fsm.PlacingOf(v).Replaced
 	out.Growth = growthOf(table, v)
+	if table.Cold != nil {
+		out.Cold = shard.Profile(*table.Cold).String()
+	} else if to, ok := table.ColdProfile(keepingNodes(v)); ok {
+		out.ColdGrowth = to.String()
+	}
 	out.Profile, out.Moves, out.Nodes = shard.Profile{K: table.K, M: table.M}.String(), moves, []admin.PlacementNode{}
 	for _, row := range table.Rows {
 		if len(row.Old) > 0 {

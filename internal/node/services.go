@@ -90,7 +90,7 @@ func (n *Node) runServices(ctx context.Context) error {
 		store.Run, n.emptyDisks(store), n.keepPlaces(store), volumes.Run, func(ctx context.Context) error { return volumes.Serve(ctx, n.guests.logs) },
 		n.keepLogs, n.prepareSigner, func(ctx context.Context) error { return volumes.ServeHubs(ctx, n.guests.hubs) },
 	}
-	parts = append(append(parts, instances...), compute.Run, n.who.uses.Run, n.trail.Run, n.kms.Run, n.lifecycle(s3service).Run, n.recordLeaders, n.followLeaders, n.runEvents, n.keepHints, logs.Run, jobs.Run, n.inventories(s3service).Run)
+	parts = append(append(parts, instances...), compute.Run, n.who.uses.Run, n.trail.Run, n.kms.Run, n.lifecycle(s3service, store).Run, n.recordLeaders, n.followLeaders, n.runEvents, n.keepHints, logs.Run, jobs.Run, n.inventories(s3service).Run)
 	parts = append(parts, n.replication(s3service, front).Run, n.watch.points.Run, n.measure, n.measureBuckets(s3service), n.watch.service.Run, n.scaling.Run, n.lifecycles.Run, n.balancing.Run)
 	n.awsAsRoot.set(asRoot(front, n.rootCaller))
 	parts = append(parts, n.runConsole(front))

@@ -73,6 +73,8 @@ type Blobs interface {
 	Placement(v *fsm.View, wish fsm.Placing) (admin.Placement, error)
 	// Growth returns the command that gives objects as many shards as the nodes allow, or nil if they have them.
 	Growth(v *fsm.View) (fsm.Command, error)
+	// Cold returns the command that adds places for cold objects, or an error that says why there can be none.
+	Cold(v *fsm.View) (fsm.Command, error)
 	Scrub(ctx context.Context) (admin.Scrub, error)
 }
 

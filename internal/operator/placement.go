@@ -70,16 +70,19 @@ func (o *Operator) emptied(v *fsm.View, names []fsm.NodeID) ([]fsm.NodeID, error
 			left++
 		}
 	}
-	if t, ok := fsm.PartitioningOf(v); ok && left < int(t.K)+int(t.M) {
-		return nil, fmt.Errorf("an object needs %d nodes, and %d would be left: join another node first", int(t.K)+int(t.M), left)
+	if t, ok := fsm.PartitioningOf(v); ok && left < t.NodesNeeded() {
+		return nil, fmt.Errorf("an object needs %d nodes, and %d would be left: join another node first", t.NodesNeeded(), left)
 	}
 	return out, nil
 }
 
 // Place has the nodes move places for objects, or stop doing so.
 func (o *Operator) Place(ctx context.Context, ch admin.PlacementChange) (admin.Placement, error) {
-	if ch.Action == admin.PlacementGrow {
-		return o.grow(ctx)
+	switch ch.Action {
+	case admin.PlacementGrow:
+		return o.grow(ctx, "GrowPlacement", o.cfg.Blobs.Growth)
+	case admin.PlacementCold:
+		return o.grow(ctx, "AddColdPlacement", o.cfg.Blobs.Cold)
 	}
 	names := map[string]string{admin.PlacementApply: "ApplyPlacement", admin.PlacementPause: "PausePlacement", admin.PlacementResume: "ResumePlacement"}
 	if names[ch.Action] == "" {
@@ -107,18 +110,18 @@ func (o *Operator) Place(ctx context.Context, ch admin.PlacementChange) (admin.P
 	return o.Placement(ctx, false, nil)
 }
 
-// grow gives objects as many shards as the nodes allow.
-func (o *Operator) grow(ctx context.Context) (admin.Placement, error) {
+// grow gives objects more shards, as plan says. name is that of the operation in the audit trail.
+func (o *Operator) grow(ctx context.Context, name string, plan func(*fsm.View) (fsm.Command, error)) (admin.Placement, error) {
 	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
 		return admin.Placement{}, err
 	}
 	var cmd fsm.Command
-	err := o.cfg.Control.View(func(v *fsm.View) (err error) { cmd, err = o.cfg.Blobs.Growth(v); return err })
+	err := o.cfg.Control.View(func(v *fsm.View) (err error) { cmd, err = plan(v); return err })
 	if err == nil && cmd == nil {
 		err = errors.New("the nodes allow no more shards for each object: join others first")
 	}
 	if err == nil {
-		err = o.operated(ctx, "", "GrowPlacement", nil, cmd)
+		err = o.operated(ctx, "", name, nil, cmd)
 	}
 	if errors.Is(err, fsm.ErrConflict) {
 		err = errors.New("objects are being moved: wait until `hive placement status` says that they are settled")

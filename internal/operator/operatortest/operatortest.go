@@ -5,6 +5,7 @@ package operatortest
 import (
 	"bytes"
 	"context"
+	"errors"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
@@ -370,6 +371,9 @@ func (b *Blobs) Placement(_ *fsm.View, wish fsm.Placing) (out admin.Placement, e
 
 // Growth finds no new nodes.
 func (b *Blobs) Growth(*fsm.View) (fsm.Command, error) { return nil, nil }
+
+// Cold finds too few nodes.
+func (b *Blobs) Cold(*fsm.View) (fsm.Command, error) { return nil, errors.New("too few nodes") }
 
 // Scrub finds no damage.
 func (b *Blobs) Scrub(context.Context) (admin.Scrub, error) { return admin.Scrub{Records: 3}, nil }

@@ -1,0 +1,177 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"hive/fsm"
+	"hive/internal/tick"
+	"hive/shard"
+)
+
+// ColdBlobs is the part of the blob layer that stores rarely read blobs in less room.
+type ColdBlobs interface {
+	// HasCold reports whether the cluster has places for such blobs.
+	HasCold() bool
+	// Cools reports whether a blob would take less room if WriteCold wrote it again.
+	Cools(ref fsm.BlobRef) bool
+	// WriteCold is Blobs.Write into those places.
+	WriteCold(ctx context.Context, key string, r io.Reader, size int64) (fsm.BlobRef, []fsm.Owed, error)
+}
+
+const (
+	// cooledAtOnce is how many bytes of parts share a command, which rewrites their whole manifest. More would keep the first of them
+	// waiting for its record for too long.
+	cooledAtOnce = 64 << 20
+	// shortestWork is how long a pass works at least before it rests.
+	shortestWork = 20 * time.Millisecond
+)
+
+// cool moves the bytes of an index group's objects in cold storage classes to the cold places. A pass is due once a day, and after lifecycle
+// rules have changed a class. It has a goroutine of its own, because it can take days, and objects have to expire meanwhile.
+func (l *Lifecycle) cool(ctx context.Context, i int, g Group) {
+	var done round
+	for ctx.Err() == nil {
+		changed, day := l.Changed(), l.day()
+		if !l.Leads(i) || !l.Cold.HasCold() {
+			done = round{}
+		} else if now := (round{day: day, number: day.number(l.Objects.agreed(ctx)), rev: l.Objects.transitions.Load()}); now != done {
+			c := cooling{s: l.Objects, g: g, cold: l.Cold, leads: func() bool { return l.Leads(i) }}
+			if err := c.pass(ctx); err == nil {
+				done = now
+			} else if ctx.Err() == nil {
+				l.Objects.cfg.Log.Warn("not all cold objects were moved: the next pass continues", "index", i, "err", err)
+			}
+		}
+		select {
+		case <-tick.After(day.look()):
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// cooling is one pass over an index group. It stores no progress: the next one skips what is cold already.
+type cooling struct {
+	s     *Service
+	g     Group
+	cold  ColdBlobs
+	leads func() bool
+
+	rested       time.Time
+	blobs, bytes int64 // that were moved
+}
+
+func (c *cooling) pass(ctx context.Context) error {
+	c.rested = time.Now()
+	var failed error
+	_, err := eachVersion(ctx, c.s, c.g, func(x version) bool {
+		if !x.Marker && isCold(&x.ObjectHead) {
+			failed = c.version(ctx, x)
+		}
+		if failed == nil {
+			failed = c.rest(ctx)
+		}
+		return failed == nil
+	})
+	if c.blobs > 0 {
+		c.s.cfg.Log.Info("objects of cold storage classes have moved to the cold places", "blobs", c.blobs, "bytes", c.bytes)
+	}
+	return errors.Join(err, failed)
+}
+
+// rest pauses as a lifecycle pass does, and ends the pass when another node leads.
+func (c *cooling) rest(ctx context.Context) error {
+	worked := time.Since(c.rested)
+	if worked < shortestWork {
+		return nil
+	}
+	select {
+	case <-time.After(restFactor * worked):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if c.rested = time.Now(); !c.leads() {
+		return errNotLeader
+	}
+	return nil
+}
+
+// version moves the blobs of one version. It skips a version that has changed or is gone, and one whose bytes are lost.
+func (c *cooling) version(ctx context.Context, x version) error {
+	var blobs []*fsm.BlobRef
+	if err := c.s.local(c.g, func(v *fsm.View) error { blobs = fsm.BlobsOf(v, &x.Object); return nil }); err != nil {
+		return err
+	}
+	for part := 0; part < len(blobs); {
+		var some []int
+		for size := int64(0); part < len(blobs); part++ {
+			if blobs[part] == nil || !c.cold.Cools(*blobs[part]) {
+				continue
+			}
+			if size += blobs[part].Size; size > cooledAtOnce && len(some) > 0 {
+				break
+			}
+			some = append(some, part)
+		}
+		if len(some) == 0 {
+			break
+		}
+		switch err := c.move(ctx, x, blobs, some); {
+		case errors.Is(err, fsm.ErrNotFound), errors.Is(err, shard.ErrNotFound):
+			return nil
+		case errors.Is(err, shard.ErrLost):
+			bucket, key := x.id.Split()
+			c.s.cfg.Log.Warn("a cold object cannot be read, and stays where it is", "bucket", bucket, "key", key, "err", err)
+			return nil
+		case err != nil:
+			return err
+		}
+		if err := c.rest(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// move copies some blobs of a version as they are, encrypted or not, and records the copies in their place.
+func (c *cooling) move(ctx context.Context, x version, blobs []*fsm.BlobRef, parts []int) error {
+	var t target
+	t.bucket, t.key = x.id.Split()
+	cmd := &fsm.ReplaceBlobs{Bucket: t.bucket, Key: t.key, Version: x.Shown()}
+	for _, part := range parts {
+		ref, owed, err := c.copy(ctx, t, *blobs[part])
+		if err != nil {
+			for _, made := range cmd.Blobs {
+				c.s.discard(ctx, t, stored{blob: &made.New})
+			}
+			return fmt.Errorf("blob %v: %w", blobs[part].ID, err)
+		}
+		cmd.Blobs = append(cmd.Blobs, fsm.BlobReplacement{Part: part, Old: blobs[part].ID, New: ref, Owed: owed})
+	}
+	cmd.Now = c.s.now()
+	// A refusal may be that of a second proposal, after a first one was recorded. So the copies are left to the collection of unreferenced blobs.
+	if err := c.g.Propose(ctx, cmd); err != nil {
+		return err
+	}
+	for _, made := range cmd.Blobs {
+		c.blobs, c.bytes = c.blobs+1, c.bytes+made.New.Size
+	}
+	return nil
+}
+
+func (c *cooling) copy(ctx context.Context, t target, old fsm.BlobRef) (fsm.BlobRef, []fsm.Owed, error) {
+	body, err := c.s.cfg.Blobs.Read(ctx, old, 0, old.Size)
+	if err != nil {
+		return fsm.BlobRef{}, nil, err
+	}
+	ref, owed, err := c.cold.WriteCold(ctx, t.blobKey(), body, old.Size)
+	closing := body.Close()
+	if err == nil && closing != nil {
+		c.s.discard(ctx, t, stored{blob: &ref})
+	}
+	return ref, owed, errors.Join(err, closing)
+}
