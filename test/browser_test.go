@@ -5,9 +5,8 @@ import (
 	"net"
 	"os/exec"
 	"runtime"
+	"syscall"
 	"unsafe"
-
-	"golang.org/x/sys/unix"
 )
 
 // unawareOfNetworks runs a command and returns its output. Its processes cannot ask the kernel about the host's interfaces.
@@ -30,24 +29,26 @@ func unawareOfNetworks(cmd *exec.Cmd) (out []byte, err error) {
 // refuseRouteSockets makes socket(AF_NETLINK, _, NETLINK_ROUTE) fail for this thread and its children.
 func refuseRouteSockets() error {
 	const (
-		load   = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS
-		equal  = unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K
-		answer = unix.BPF_RET | unix.BPF_K
+		load   = syscall.BPF_LD | syscall.BPF_W | syscall.BPF_ABS
+		equal  = syscall.BPF_JMP | syscall.BPF_JEQ | syscall.BPF_K
+		answer = syscall.BPF_RET | syscall.BPF_K
 		// Offsets in struct seccomp_data, on a little-endian machine.
 		call, family, protocol = 0, 16, 32
+		// From linux/seccomp.h and linux/prctl.h.
+		fail, allow, modeFilter, noNewPrivileges = 0x50000, 0x7fff0000, 2, 38
 	)
-	filter := []unix.SockFilter{
-		{Code: load, K: call}, {Code: equal, K: unix.SYS_SOCKET, Jf: 5},
-		{Code: load, K: family}, {Code: equal, K: unix.AF_NETLINK, Jf: 3},
-		{Code: load, K: protocol}, {Code: equal, K: unix.NETLINK_ROUTE, Jf: 1},
-		{Code: answer, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EAFNOSUPPORT)},
-		{Code: answer, K: unix.SECCOMP_RET_ALLOW},
+	filter := []syscall.SockFilter{
+		{Code: load, K: call}, {Code: equal, K: syscall.SYS_SOCKET, Jf: 5},
+		{Code: load, K: family}, {Code: equal, K: syscall.AF_NETLINK, Jf: 3},
+		{Code: load, K: protocol}, {Code: equal, K: syscall.NETLINK_ROUTE, Jf: 1},
+		{Code: answer, K: fail | uint32(syscall.EAFNOSUPPORT)},
+		{Code: answer, K: allow},
 	}
-	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return fmt.Errorf("give up new privileges: %w", err)
+	if _, _, errno := syscall.Syscall6(syscall.SYS_PRCTL, noNewPrivileges, 1, 0, 0, 0, 0); errno != 0 {
+		return fmt.Errorf("give up new privileges: %w", errno)
 	}
-	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	if _, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, uintptr(unsafe.Pointer(&program))); errno != 0 {
+	program := syscall.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
+	if _, _, errno := syscall.Syscall(syscall.SYS_PRCTL, syscall.PR_SET_SECCOMP, modeFilter, uintptr(unsafe.Pointer(&program))); errno != 0 {
 		return fmt.Errorf("install the seccomp filter: %w", errno)
 	}
 	if _, err := net.Interfaces(); err == nil {
