@@ -17,8 +17,6 @@ const (
 	aheadWrite = 32 << 10
 )
 
-var zeroes [aheadWrite]byte
-
 // cadence counts the small syncs of a copy.
 type cadence struct {
 	bytes int64 // appended as of the last sync

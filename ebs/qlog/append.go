@@ -96,7 +96,7 @@ func (r *replica) appendOne(s *session, h header, data, head []byte) (Position, 
 	if len(data) <= copyMax {
 		head, data = append(head, data...), nil
 	}
-	if err := seg.write(head, data); err != nil {
+	if err := r.write(seg, head, data); err != nil {
 		return Position{}, r.writeError(err)
 	}
 	at := Position{h.seq, seg.number, seg.end, h.data}
@@ -179,7 +179,7 @@ func (r *replica) appendSome(headers []header, b []byte) (n, size int, err error
 		headers[i].stamp(b[size:], seg.nonce, seg.end+uint32(size))
 		n, size = n+1, size+span
 	}
-	if err := seg.write(b[:size], nil); err != nil {
+	if err := r.write(seg, b[:size], nil); err != nil {
 		return 0, 0, r.writeError(err)
 	}
 	for i := range headers[:n] {

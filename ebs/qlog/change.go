@@ -193,7 +193,7 @@ func (r *replica) shorten(seg *segment, keep uint64) error {
 	if seg.blank {
 		return nil
 	}
-	seg.ahead = 0
+	seg.ahead, seg.allocated = 0, 0
 	size, err := seg.f.Size()
 	if err != nil || size <= int64(seg.end) {
 		return err

@@ -21,6 +21,9 @@ type segment struct {
 	blank  bool     // neither header could be read: the file has to be written again
 	reused bool     // the file was a spare, so it has old bytes behind the records
 
+	allocated   int64 // up to where a burst has allocated blocks
+	unallocated bool  // that has failed, and is not tried again for this file
+
 	edits, synced uint64 // number of writes to the file, and how many of them a sync has covered
 }
 
@@ -47,24 +50,6 @@ func (s *segment) until(i int) uint32 {
 		}
 	}
 	return s.end
-}
-
-// pageSize is the unit in which the kernel reads a file.
-const pageSize = 4 << 10
-
-// write writes head and then data behind the records. In a reused file, zeroes follow up to the end of a page: the kernel would read a
-// page that has left memory from the disk before it changes a part of it.
-func (s *segment) write(head, data []byte) (err error) {
-	pad := 0
-	if s.reused {
-		pad = -(int(s.end) + len(head) + len(data)) & (pageSize - 1)
-	}
-	if len(data) == 0 && pad == 0 {
-		_, err = s.f.WriteAt(head, int64(s.end))
-	} else {
-		_, err = s.f.WriteParts([][]byte{head, data, zeroes[:pad]}, int64(s.end))
-	}
-	return err
 }
 
 // readFull reads len(b) bytes at off. It reports a shorter file as damage.

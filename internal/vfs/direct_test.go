@@ -154,3 +154,21 @@ func TestTheDescriptorForDirectCallsIsClosedWhenIdleAndWithItsFile(t *testing.T)
 		t.Errorf("a closed file has %d descriptors, and a read of it says: %v", descriptors(), err)
 	}
 }
+
+func TestAllocatingChangesNeitherTheSizeNorAByte(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "file")
+	f, err := vfs.OS{}.Create(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = f.WriteAt([]byte("kept"), 0)
+	if failed := f.Allocate(0, 1<<20); !errors.Is(failed, errors.ErrUnsupported) {
+		err = errors.Join(err, failed)
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := vfs.ReadFile(vfs.OS{}, name); err != nil || string(got) != "kept" {
+		t.Errorf("the file has %d bytes, %v", len(got), err)
+	}
+}

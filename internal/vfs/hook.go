@@ -4,9 +4,9 @@ import "fmt"
 
 // Op is an operation on a file system, passed to a hook before it runs.
 type Op struct {
-	Name string // create, open, read, write, truncate, datasync, remove, rename, list, mkdir, syncdir, space
+	Name string // create, open, read, write, allocate, truncate, datasync, remove, rename, list, mkdir, syncdir, space
 	Path string // as given; for a rename, "old -> new"
-	Off  int64  // of read and write; for truncate, the size
+	Off  int64  // of read, write and allocate; for truncate, the size
 	Len  int
 	// Direct is set for a read or write around the page cache.
 	Direct bool
@@ -134,6 +134,13 @@ func (f hookedFile) WriteDirect(p []byte, off int64) (int, error) {
 		return 0, err
 	}
 	return f.File.WriteDirect(p, off)
+}
+
+func (f hookedFile) Allocate(off, n int64) error {
+	if err := f.h.before(Op{Name: "allocate", Path: f.name, Off: off}); err != nil {
+		return err
+	}
+	return f.File.Allocate(off, n)
 }
 
 func (f hookedFile) Truncate(size int64) error {

@@ -316,6 +316,9 @@ func (f *memFile) growLocked(size int64) {
 	}
 }
 
+// Allocate has nothing to do, because memory has no blocks.
+func (f *memFile) Allocate(int64, int64) error { return nil }
+
 func (f *memFile) Truncate(size int64) error {
 	if err := f.lock("truncate"); err != nil {
 		return err

@@ -122,6 +122,10 @@ func (o *osFile) WriteParts(parts [][]byte, off int64) (done int, err error) {
 	return done, nil
 }
 
+func (o *osFile) Allocate(off, n int64) error {
+	return o.control(func(fd int) error { return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, n) })
+}
+
 func (o *osFile) Truncate(size int64) error { return noSpace(o.f.Truncate(size)) }
 
 func (o *osFile) Size() (int64, error) {
@@ -132,18 +136,21 @@ func (o *osFile) Size() (int64, error) {
 	return st.Size(), nil
 }
 
-func (o *osFile) Datasync() error {
+func (o *osFile) Datasync() error { return o.control(unix.Fdatasync) }
+
+// control makes a system call with the file's descriptor, again if a signal interrupts it.
+func (o *osFile) control(call func(fd int) error) error {
 	conn, err := o.f.SyscallConn()
 	if err != nil {
 		return err
 	}
-	var synced error
+	var failed error
 	err = conn.Control(func(fd uintptr) {
-		for synced = unix.EINTR; errors.Is(synced, unix.EINTR); {
-			synced = unix.Fdatasync(int(fd))
+		for failed = unix.EINTR; errors.Is(failed, unix.EINTR); {
+			failed = call(int(fd))
 		}
 	})
-	return noSpace(errors.Join(err, synced))
+	return noSpace(errors.Join(err, failed))
 }
 
 // Close closes the file. Further calls return the first result.

@@ -43,6 +43,9 @@ type File interface {
 	// ReadDirect reads n bytes at off, around the page cache. It returns them as a part of buf, which has DirectRoom(n)
 	// bytes. If it returns fewer, the error says why.
 	ReadDirect(buf []byte, off int64, n int) ([]byte, error)
+	// Allocate gives a range its blocks in advance, also behind the end. Neither the size nor a byte changes. It returns
+	// errors.ErrUnsupported if the file system cannot do that.
+	Allocate(off, n int64) error
 	Truncate(size int64) error
 	Size() (int64, error)
 	// Datasync makes the file's bytes and size durable (fdatasync(2)).

@@ -191,6 +191,10 @@ func (f watchedFile) WriteDirect(p []byte, off int64) (int, error) {
 	return watched(&f.w.changes, func() (int, error) { return f.File.WriteDirect(p, off) })
 }
 
+func (f watchedFile) Allocate(off, n int64) error {
+	return watchedErr(&f.w.changes, func() error { return f.File.Allocate(off, n) })
+}
+
 func (f watchedFile) Truncate(size int64) error {
 	return watchedErr(&f.w.changes, func() error { return f.File.Truncate(size) })
 }

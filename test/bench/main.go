@@ -59,6 +59,12 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == volumeCommand {
 		exit(serveVolume(os.Args[2:], os.Stdout))
 	}
+	if len(os.Args) > 1 && os.Args[1] == relayCommand {
+		exit(serveRelay(os.Args[2:]))
+	}
+	if len(os.Args) > 1 && os.Args[1] == copyCommand {
+		exit(serveCopy(os.Args[2:], os.Stdout))
+	}
 	bin := flag.String("bin", "bin/hive", "the program")
 	short := flag.Bool("quick", false, "less of everything")
 	nodes := flag.String("nodes", "1,3", "sizes of the clusters")
