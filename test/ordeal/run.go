@@ -72,6 +72,11 @@ func newRun(ctx context.Context, o options, dir string) (*run, error) {
 	if err != nil {
 		return r, fmt.Errorf("settings: %w: %s", err, out)
 	}
+	if o.nodes >= coldNodes {
+		if out, err := exec.CommandContext(ctx, o.bin, "placement", "cold", "--yes", "--hive-dir", r.cluster.Nodes[0].Dir).CombinedOutput(); err != nil {
+			return r, fmt.Errorf("cold places: %w: %s", err, out)
+		}
+	}
 	return r, r.connect()
 }
 
@@ -122,7 +127,7 @@ func (r *run) all(ctx context.Context) error {
 	for i := range r.clients {
 		workers = append(workers, newClient(r, i+1))
 	}
-	workers = append(workers, newShared(r, max(r.clients/2, 2)), newExpiring(r))
+	workers = append(workers, newShared(r, max(r.clients/2, 2)), newExpiring(r), newMoving(r))
 	limited, cancel := context.WithTimeout(ctx, r.time)
 	defer cancel()
 	all, limited := errgroup.WithContext(limited)
