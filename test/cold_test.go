@@ -3,12 +3,14 @@ package test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -23,7 +25,7 @@ func TestALifecycleRuleMovesObjectsToAWiderProfile(t *testing.T) {
 	c := form(t, 8, func(o *rig.Options) { o.Zones = 1 })
 	first, client := c.Nodes[0].Dir, s3Client(c.Nodes[0], root(c))
 	bucket(t, client, "archive")
-	const objects, size = 8, 3 << 20
+	const objects, size = 2, 32 << 20 // more than sockets hold of a download that waits
 	for i := range objects {
 		key := fmt.Sprint(i)
 		_, err := client.PutObject(soon(t), &s3.PutObjectInput{Bucket: aws.String("archive"), Key: &key, Body: bytes.NewReader(noise(key, size))})
@@ -55,8 +57,15 @@ func TestALifecycleRuleMovesObjectsToAWiderProfile(t *testing.T) {
 		}}},
 	})
 	must(t, err)
+	slow, err := client.GetObject(soon(t), &s3.GetObjectInput{Bucket: aws.String("archive"), Key: aws.String("0")})
+	must(t, err)
+	finish := trickle(slow.Body)
 	mustHive(t, "cluster", "settings", "s3.day=1s", "--hive-dir", first)
 	takes(1.33, 1.36)
+	data, err := finish()
+	if err = errors.Join(err, slow.Body.Close()); err != nil || !bytes.Equal(data, noise("0", size)) {
+		t.Errorf("a download whose shards were deleted meanwhile has %d bytes: %v", len(data), err)
+	}
 	must(t, c.Voters(soon(t)))
 	must(t, c.Nodes[6].Kill())
 	must(t, c.Nodes[7].Kill())
@@ -77,6 +86,32 @@ func TestALifecycleRuleMovesObjectsToAWiderProfile(t *testing.T) {
 	must(t, c.Nodes[6].Start())
 	must(t, c.Nodes[7].Start())
 	must(t, c.Ready(soon(t)))
+}
+
+// trickle reads slowly, but so that the server does not give its client up. finish reads the rest and returns everything.
+func trickle(r io.Reader) (finish func() ([]byte, error)) {
+	var got bytes.Buffer
+	hurry, ended := make(chan struct{}), make(chan error, 1)
+	go func() {
+		tick := time.NewTicker(100 * time.Millisecond)
+		defer tick.Stop()
+		var err error
+		for err == nil {
+			select {
+			case <-tick.C:
+			case <-hurry:
+			}
+			_, err = io.CopyN(&got, r, 64<<10)
+		}
+		ended <- err
+	}()
+	return func() ([]byte, error) {
+		close(hurry)
+		if err := <-ended; !errors.Is(err, io.EOF) {
+			return got.Bytes(), err
+		}
+		return got.Bytes(), nil
+	}
 }
 
 var usedGauge = regexp.MustCompile(`(?m)^hive_shard_used_bytes\S* (\S+)$`)
