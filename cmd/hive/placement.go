@@ -130,20 +130,7 @@ Examples:
   hive placement grow --yes`,
 		Flags: []cli.Flag{dirFlag(&dir), yesFlag(&yes)},
 		Action: func(c *cli.Context) error {
-			if err := arguments(c, 0, 0); err != nil {
-				return err
-			}
-			var p admin.Placement
-			if err := ask(c, dir, "GET", placementPath, nil, &p); err != nil {
-				return err
-			}
-			if p.Growth != "" {
-				outputOf(c).say("from %s to %s, for ever", p.Profile, p.Growth)
-				if err := confirm(c, yes); err != nil {
-					return err
-				}
-			}
-			return changePlacement(c, dir, admin.PlacementChange{Action: admin.PlacementGrow})
+			return widen(c, dir, yes, admin.PlacementGrow, "from %s to %s, for ever", func(p admin.Placement) string { return p.Growth })
 		},
 	}
 }
@@ -161,22 +148,28 @@ Examples:
   hive placement cold --yes`,
 		Flags: []cli.Flag{dirFlag(&dir), yesFlag(&yes)},
 		Action: func(c *cli.Context) error {
-			if err := arguments(c, 0, 0); err != nil {
-				return err
-			}
-			var p admin.Placement
-			if err := ask(c, dir, "GET", placementPath, nil, &p); err != nil {
-				return err
-			}
-			if p.ColdGrowth != "" {
-				outputOf(c).say("cold objects go from %s to %s, for ever", p.Profile, p.ColdGrowth)
-				if err := confirm(c, yes); err != nil {
-					return err
-				}
-			}
-			return changePlacement(c, dir, admin.PlacementChange{Action: admin.PlacementCold})
+			return widen(c, dir, yes, admin.PlacementCold, "cold objects go from %s to %s, for ever", func(p admin.Placement) string { return p.ColdGrowth })
 		},
 	}
+}
+
+// widen has a step to a wider profile confirmed, and asks for it. told is a format with the present profile and the next. If there is no next
+// one, the daemon says why.
+func widen(c *cli.Context, dir string, yes bool, action, told string, next func(admin.Placement) string) error {
+	if err := arguments(c, 0, 0); err != nil {
+		return err
+	}
+	var p admin.Placement
+	if err := ask(c, dir, "GET", placementPath, nil, &p); err != nil {
+		return err
+	}
+	if to := next(p); to != "" {
+		outputOf(c).say(told, p.Profile, to)
+		if err := confirm(c, yes); err != nil {
+			return err
+		}
+	}
+	return changePlacement(c, dir, admin.PlacementChange{Action: action})
 }
 
 func placementSwitchCommand(action, usage string) *cli.Command {
