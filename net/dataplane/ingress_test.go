@@ -27,7 +27,7 @@ func ingress(w *nettest.World, to string, box nettest.Guest) {
 func (g *guest) inspects(on bool) {
 	g.t.Helper()
 	value := map[bool]string{true: "1", false: "0"}[on]
-	g.configureAll("sysctl -qw net.ipv4.ip_forward="+value, "sysctl -qw net.ipv4.conf.all.rp_filter=0", "sysctl -qw net.ipv4.conf.eth0.rp_filter=0", "sysctl -qw net.ipv4.conf.all.send_redirects=0",
+	g.do("sysctl -qw net.ipv4.ip_forward="+value, "sysctl -qw net.ipv4.conf.all.rp_filter=0", "sysctl -qw net.ipv4.conf.eth0.rp_filter=0", "sysctl -qw net.ipv4.conf.all.send_redirects=0",
 		"sysctl -qw net.ipv4.conf.eth0.send_redirects=0")
 }
 

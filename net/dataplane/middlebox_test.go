@@ -35,16 +35,6 @@ func anySource(w *nettest.World, g nettest.Guest, on bool) {
 	})
 }
 
-// configureAll runs commands in a guest.
-func (g *guest) configureAll(lines ...string) {
-	g.t.Helper()
-	for _, line := range lines {
-		if out, err := run(g.ns, line); err != nil {
-			g.t.Fatalf("%s: %v: %s", line, err, out)
-		}
-	}
-}
-
 // passes checks that a guest reaches the outer address of a middlebox, with its own address as the source, or that it does not.
 func (g *guest) passes(what string, box nettest.Guest, want bool) {
 	g.t.Helper()
@@ -70,7 +60,7 @@ func TestRoutesLeadToMiddleboxesOnEachNode(t *testing.T) {
 	a.reaches(x)
 	a.passes("without a route", box, false)
 
-	x.configureAll("ip addr add " + outer + "/32 dev lo")
+	x.do("ip addr add " + outer + "/32 dev lo")
 	lead(w, nettest.Subnet(1, 0), "203.0.113.0/24", box)
 	a.passes("to a guest with its check on", box, false)
 	anySource(w, box, true)
@@ -83,7 +73,7 @@ func TestRoutesLeadToMiddleboxesOnEachNode(t *testing.T) {
 	a.passes("after the check is on again", box, false)
 
 	// A guest can also pass packets on to another one: from the first subnet to inner, and from there to box.
-	y.configureAll("sysctl -w net.ipv4.ip_forward=1", "sysctl -w net.ipv4.conf.all.rp_filter=0", "sysctl -w net.ipv4.conf.eth0.rp_filter=0")
+	y.do("sysctl -w net.ipv4.ip_forward=1", "sysctl -w net.ipv4.conf.all.rp_filter=0", "sysctl -w net.ipv4.conf.eth0.rp_filter=0")
 	anySource(w, box, true)
 	anySource(w, inner, true)
 	lead(w, nettest.Subnet(1, 0), "203.0.113.0/24", inner)
@@ -113,7 +103,7 @@ func TestIPv6RoutesLeadToMiddleboxesOnEachNode(t *testing.T) {
 	a, b, x := readySix(t, one, near), readySix(t, two, far), readySix(t, two, box)
 	a.reachesSix(x)
 	const beyond = "2001:db8:5::5"
-	x.configureAll("ip addr add " + beyond + "/128 dev lo")
+	x.do("ip addr add " + beyond + "/128 dev lo")
 	try := func(what string, want bool) {
 		t.Helper()
 		for _, g := range []*guest{a, b} {
@@ -146,7 +136,7 @@ func TestServicesKnowTheirClientsAlsoWithoutTheCheck(t *testing.T) {
 	n := alone(t, w)
 	x, y := ready(t, n, g), ready(t, n, other)
 	x.reaches(y)
-	x.configureAll("ip addr add " + other.Address + "/32 dev lo")
+	x.do("ip addr add " + other.Address + "/32 dev lo")
 	socket := func(g *guest, address string) *net.UDPConn {
 		var conn *net.UDPConn
 		must(t, inside(g.ns, func() (err error) {

@@ -93,14 +93,14 @@ func TestANATGatewayFollowsTheRoutesOfItsSubnetToInterfaces(t *testing.T) {
 			t.Fatal(err)
 		}
 		anySource(w.World, box.Guest, true)
-		box.configureAll("ip addr add " + beyond + "/32 dev lo")
+		box.do("ip addr add " + beyond + "/32 dev lo")
 		w.route(1, fsm.Route{To: "198.51.100.0/24", Target: string(box.Interface())})
 		for _, from := range all {
 			if from != box {
 				says(t, from, beyond, inner+" hello at "+box.Address)
 			}
 		}
-		box.configureAll("ip addr del " + beyond + "/32 dev lo")
+		box.do("ip addr del " + beyond + "/32 dev lo")
 		anySource(w.World, box.Guest, false)
 	}
 	for _, n := range nodes {

@@ -31,15 +31,23 @@ func (g *guest) configureSix() *dhcpv6.Message {
 	reply := g.leaseSix()
 	for _, a := range reply.Options.OneIANA().Options.Addresses() {
 		g.do("ip addr add " + a.IPv6Addr.String() + "/128 dev eth0 nodad")
+		// The kernel sends from a new address at once, but adds its local route in the background. Until then it drops the answers.
+		g.awaitRoute("table local "+a.IPv6Addr.String(), "local "+a.IPv6Addr.String())
 	}
+	g.awaitRoute("default", "default via fe80::1 dev eth0 proto ra")
+	return reply
+}
+
+// awaitRoute waits until the guest has a route among those that the selector of `ip route show` picks.
+func (g *guest) awaitRoute(selector, route string) {
+	g.t.Helper()
 	eventually(g.t, func() error {
-		out, err := run(g.ns, "ip -6 route show default")
-		if err == nil && !strings.Contains(out, "default via fe80::1 dev eth0 proto ra") {
-			err = fmt.Errorf("the guest has no router: %q", out)
+		out, err := run(g.ns, "ip -6 route show "+selector)
+		if err == nil && !strings.Contains(out, route) {
+			err = fmt.Errorf("the guest lacks the route %q: %q", route, out)
 		}
 		return err
 	})
-	return reply
 }
 
 // leaseSix gets the guest's addresses by DHCPv6.
