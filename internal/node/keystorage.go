@@ -69,66 +69,23 @@ func (storageKeys) propose(ctx context.Context, g *group, cmd fsm.Command) error
 	return g.Propose(ctx, cmd)
 }
 
-// lookedAt is how many data keys are looked at between two log entries, at most.
-const lookedAt = 512
-
-// foundKey is a data key in a record.
-type foundKey struct {
-	fsm.SealedValue
-	at    fsm.SealedPlace
-	value []byte
-}
-
-// renewData seals the data keys in a group again. It ends when a look at all records finds nothing to do.
+// renewData seals the data keys in a group again.
 func (s storageKeys) renewData(ctx context.Context, g *group) error {
-	class := fsm.Index
-	if g == s.n.control {
-		class = fsm.Control
+	r := resealer{
+		class: fsm.Index, view: g.View, catchUp: g.ReadIndex, log: s.n.log.With("group", g.id),
+		propose: func(ctx context.Context, cmd fsm.Command) error { return s.propose(ctx, g, cmd) },
 	}
-	for {
-		if err := g.ReadIndex(ctx); err != nil {
-			return err
-		}
-		count, err := s.renewOnce(ctx, g, class)
-		if err != nil || count == 0 {
-			return err
-		}
-		s.n.log.Info("keys of data are sealed with the newest keys of their accounts", "group", g.id, "count", count)
+	r.reseal = func(_ *fsm.View, found []foundKey, batch *fsm.Reseal) error {
+		return s.n.control.View(func(v *fsm.View) error { s.reseal(v, fsm.Index, found, batch); return nil })
 	}
-}
-
-// renewOnce looks at all records of a group, and returns how many keys it has sealed again.
-func (s storageKeys) renewOnce(ctx context.Context, g *group, class fsm.Class) (count int, err error) {
-	for from := (fsm.SealedPlace{}); ; {
-		var found []foundKey
-		err := g.View(func(v *fsm.View) error {
-			fsm.DataKeysFrom(v, class, from, func(at fsm.SealedPlace, x fsm.SealedValue) bool {
-				found = append(found, foundKey{x, at, *x.Value})
-				return len(found) < lookedAt
-			})
+	if g == s.n.control { // views of one group must not be nested
+		r.class = fsm.Control
+		r.reseal = func(v *fsm.View, found []foundKey, batch *fsm.Reseal) error {
+			s.reseal(v, fsm.Control, found, batch)
 			return nil
-		})
-		if err != nil || len(found) == 0 {
-			return count, err
 		}
-		from = found[len(found)-1].at
-		from.Key += "\x00" // the next record; each has one data key
-		batch := &fsm.Reseal{}
-		if err := s.n.control.View(func(v *fsm.View) error { s.reseal(v, class, found, batch); return nil }); err != nil {
-			return count, err
-		}
-		if len(batch.Values) == 0 {
-			continue
-		}
-		var cmd fsm.Command = batch
-		if class == fsm.Index {
-			cmd = (*fsm.ResealObjects)(batch)
-		}
-		if err := s.propose(ctx, g, cmd); err != nil {
-			return count, err
-		}
-		count += len(batch.Values)
 	}
+	return r.run(ctx)
 }
 
 // reseal adds the data keys to a command that an older key of their account seals.
