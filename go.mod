@@ -65,6 +65,7 @@ require (
 	github.com/beevik/ntp v1.5.0
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/coder/websocket v1.8.16
+	github.com/mdlayher/genetlink v1.3.2
 	github.com/zeebo/xxh3 v1.1.0
 	golang.zx2c4.com/wireguard v0.0.0-20261024220952-b3bc704ef0ee
 	golang.zx2c4.com/wireguard/wgctrl v0.0.0-20241231184526-a9ab2273dd10
@@ -72,7 +73,6 @@ require (
 
 require (
 	filippo.io/hpke v0.4.0 // indirect
-	github.com/mdlayher/genetlink v1.3.2 // indirect
 	golang.zx2c4.com/wintun v0.0.0-20230126152724-0fa3db229ce2 // indirect
 )
 

@@ -148,7 +148,7 @@ var rooms = []room{
 		"announces addresses that it is handed: it knows no record and no link"},
 	{"hive/net/imds", "hive/fsm hive/net/vpc", "golang.org/x/sys/...",
 		"the metadata service reads records and never the network"},
-	{"hive/net/...", "hive/fsm hive/net/... hive/internal/tick", "github.com/vishvananda/... github.com/google/nftables/... github.com/mdlayher/netlink github.com/insomniacslk/dhcp/... github.com/miekg/dns github.com/beevik/ntp golang.org/x/... golang.zx2c4.com/wireguard/...",
+	{"hive/net/...", "hive/fsm hive/net/... hive/internal/tick", "github.com/vishvananda/... github.com/google/nftables/... github.com/mdlayher/netlink github.com/mdlayher/genetlink github.com/insomniacslk/dhcp/... github.com/miekg/dns github.com/beevik/ntp golang.org/x/... golang.zx2c4.com/wireguard/...",
 		"what the kernel is told: nobody else opens a netlink socket"},
 	{"hive/fsm/gen", "", "",
 		"a tool of the source's build: it reads package fsm as text"},

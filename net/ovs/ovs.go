@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vishvananda/netlink"
+	"github.com/mdlayher/genetlink"
 )
 
 // DefaultDir is where the packages of distributions have the sockets of Open vSwitch.
@@ -60,9 +60,17 @@ func dial(socket string) error {
 }
 
 // Userspace tells whether the daemon of Open vSwitch forwards the packets itself, because the kernel has no openvswitch module.
-func Userspace() bool {
-	_, err := netlink.GenlFamilyGet("ovs_datapath")
-	return err != nil
+func Userspace() bool { return !kernelHasFamily("ovs_datapath") }
+
+// kernelHasFamily asks for a family of generic netlink. The call for that in vishvananda/netlink 1.3.1 reads two bytes behind its header.
+func kernelHasFamily(name string) bool {
+	conn, err := genetlink.Dial(nil)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	_, err = conn.GetFamily(name)
+	return err == nil
 }
 
 func (s Switch) dir() string { return cmp.Or(s.Dir, os.Getenv("OVS_RUNDIR"), DefaultDir) }
