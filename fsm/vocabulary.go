@@ -13,11 +13,11 @@ import (
 )
 
 // Level is the number of this version's vocabulary: the commands, tables and fields that it can read. Versions with the same
-// number understand each other. Level 1 is that of the first release.
+// number understand each other. Level 1 is that of 0.1.0, and level 2 that of 0.2.0.
 //
 // A node stops at a log entry that it cannot read. So a cluster has a level too (Cluster.Level), which rises when its members
 // have been upgraded, and until then nobody writes what an older member lacks.
-const Level = 2
+const Level = 3
 
 // ErrNewer is the refusal of a command that some members are too old for.
 var ErrNewer = errors.New("some nodes have an older version that cannot do this yet: upgrade them first (hive upgrade plan)")

@@ -94,7 +94,7 @@ func (g *Group) origin(ctx context.Context) *fsm.Origin {
 		return o
 	}
 	leveled := *o
-	leveled.Level = fsm.Level
+	leveled.Level = 2 // all that Upgraded vouches for
 	return &leveled
 }
 

@@ -12,7 +12,7 @@ import (
 
 // readable refuses log entries that a member of an older version could not read.
 func (n *Node) readable(entry []byte) error {
-	if n.upgraded() {
+	if n.reached(fsm.Level) {
 		return nil
 	}
 	level, err := n.clusterLevel()
@@ -30,14 +30,20 @@ func (n *Node) readable(entry []byte) error {
 	return fsm.CheckLevel(level, entry)
 }
 
-// upgraded tells whether every member can read what this version writes. Once that is so, it stays so.
-func (n *Node) upgraded() bool {
-	if n.levelReached.Load() {
+// reached reports whether every member can read what versions of a level write. Once true, it stays true.
+func (n *Node) reached(level int) bool {
+	if int(n.knownLevel.Load()) >= level {
 		return true
 	}
-	level, err := n.clusterLevel()
-	return err == nil && level >= fsm.Level
+	have, err := n.clusterLevel()
+	return err == nil && have >= level
 }
+
+// upgraded reports whether no member runs 0.1.0.
+func (n *Node) upgraded() bool { return n.reached(2) }
+
+// knownUpgraded is upgraded for callers that must not read the state. It may lag behind.
+func (n *Node) knownUpgraded() bool { return n.knownLevel.Load() >= 2 }
 
 // clusterLevel returns the cluster's level. A cluster that is being founded has this version's. Only a level that is recorded is
 // remembered, because the state of a node that joins is empty too.
@@ -45,8 +51,9 @@ func (n *Node) clusterLevel() (int, error) {
 	level := fsm.Level
 	err := n.control.Recall(func(v *fsm.View) error {
 		if c, ok := fsm.TheCluster(v); ok {
-			if level = max(c.Level, 1); level >= fsm.Level {
-				n.levelReached.Store(true)
+			level = max(c.Level, 1)
+			for known := n.knownLevel.Load(); known < int64(level); known = n.knownLevel.Load() {
+				n.knownLevel.CompareAndSwap(known, int64(level))
 			}
 		}
 		return nil
@@ -62,7 +69,7 @@ const awayFor = 10 * time.Minute
 func (n *Node) keepLevel(ctx context.Context) error {
 	away := map[fsm.NodeID]time.Time{} // since when this node, as the leader, has found a member to be dead
 	return n.follow(ctx, "the cluster's level cannot be raised", []fsm.AnyTable{fsm.Members}, func(ctx context.Context) error {
-		if n.upgraded() || !n.control.IsLeader() {
+		if n.reached(fsm.Level) || !n.control.IsLeader() {
 			clear(away)
 			return nil
 		}

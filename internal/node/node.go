@@ -16,7 +16,7 @@ import (
 	"hive/fsm"
 )
 
-const Version = "0.2.0"
+const Version = "0.3.0"
 
 // Ports of a node, on its bind address.
 const (

@@ -141,38 +141,38 @@ type Node struct {
 	certify  sync.Mutex // held while the certificate is renewed
 
 	// The cluster.
-	port         *peer.Port
-	heart        *raftnode.Heart
-	groups       []*group // control first, then index-0, index-1, …
-	control      *group
-	members      fsm.Kept[[]fsm.Member] // of control
-	index        []*group
-	gossip       *gossip.Gossip
-	announcing   sync.Mutex // held while this node changes what gossip tells of it
-	registry     *cluster.Registry
-	keys         *keystore.Store
-	kms          *kms.Service
-	epoch        atomic.Uint64 // of the settings that this node has written
-	levelReached atomic.Bool   // see upgraded
-	tuning       atomic.Pointer[cluster.Tuning]
-	traces       *trace.Recorder
-	heldKeys     heldKeys
-	common       commonClock
-	disks        disks
-	logs         logHosts
-	leaving      evacuation
-	who          *identity
-	trail        *trail.Trail
-	watch        watching
-	scaling      *autoscaling.Service
-	lifecycles   *dlm.Service
-	sshSigner    sshSigner
-	balancing    *elb.Service
-	operators    *operator.Service
-	operator     *operator.Operator // the operator as which clients of the admin socket act
-	saving       sync.Mutex         // held while this node writes a backup
-	saver        *logSaver          // sends the log to the place of the backups
-	held         hold               // keeps changes back while a backup reads the states
+	port       *peer.Port
+	heart      *raftnode.Heart
+	groups     []*group // control first, then index-0, index-1, …
+	control    *group
+	members    fsm.Kept[[]fsm.Member] // of control
+	index      []*group
+	gossip     *gossip.Gossip
+	announcing sync.Mutex // held while this node changes what gossip tells of it
+	registry   *cluster.Registry
+	keys       *keystore.Store
+	kms        *kms.Service
+	epoch      atomic.Uint64 // of the settings that this node has written
+	knownLevel atomic.Int64  // the cluster's level as last read; see reached
+	tuning     atomic.Pointer[cluster.Tuning]
+	traces     *trace.Recorder
+	heldKeys   heldKeys
+	common     commonClock
+	disks      disks
+	logs       logHosts
+	leaving    evacuation
+	who        *identity
+	trail      *trail.Trail
+	watch      watching
+	scaling    *autoscaling.Service
+	lifecycles *dlm.Service
+	sshSigner  sshSigner
+	balancing  *elb.Service
+	operators  *operator.Service
+	operator   *operator.Operator // the operator as which clients of the admin socket act
+	saving     sync.Mutex         // held while this node writes a backup
+	saver      *logSaver          // sends the log to the place of the backups
+	held       hold               // keeps changes back while a backup reads the states
 
 	// The services, while they run.
 	serving   services

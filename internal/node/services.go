@@ -213,7 +213,7 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	var service *s3.Service
 	store, err := shard.Open(ctx, shard.Config{
 		Node: n.cfg.Node, FS: vfs.Metered(vfs.OS{}, &n.meters.objects), Dir: n.dir.path(shardDir), Disks: n.diskSpecs(), Control: n.control, Index: groups,
-		Peers: shard.NewHTTPPeers(n.port.Client()), Alive: n.keepsShards, Upgraded: n.levelReached.Load, Now: time.Now, Rand: rand.Reader, Log: n.log,
+		Peers: shard.NewHTTPPeers(n.port.Client()), Alive: n.keepsShards, Upgraded: n.knownUpgraded, Now: time.Now, Rand: rand.Reader, Log: n.log,
 		Live: n.live(func(ctx context.Context, yield func(fsm.BlobRef) bool) error { return service.Live(ctx, yield) }),
 	})
 	if err != nil {
