@@ -56,41 +56,15 @@ func (x *exchange) choose(r *http.Request, claim *sigv4.Claim) error {
 	if svc.Control != nil && asksControl(r) {
 		x.service = svc.Control
 	}
-	if claim.Service == "" || x.services[claim.Service] != nil || len(x.services) == 1 {
-		return nil
+	if name := x.missingService(r, claim); name != "" {
+		return x.refuseService(r, name)
 	}
-	x.answerAs(resembling(r, claim.Service))
-	return sigv4.NotServed(claim, x.service.API.Service, x.names())
-}
-
-// answerAs selects the protocol of the error answer, if a service with that protocol is available.
-func (x *exchange) answerAs(protocol string) {
-	for _, name := range x.names() {
-		if like := x.services[name]; like.API.Service.Protocol == protocol {
-			x.service = like
-			x.setID()
-			return
-		}
-	}
+	return nil
 }
 
 // asksControl tells whether a request is for S3 Control, which has the same signing name as S3 but other paths.
 func asksControl(r *http.Request) bool {
 	return r.Header.Get("X-Amz-Account-Id") != "" && strings.HasPrefix(r.URL.Path, "/v20180820/")
-}
-
-// resembling returns the likely protocol of a service that Hive lacks, so that the client can read the error. Few services use REST with
-// XML. Source: the models of the SDKs.
-func resembling(r *http.Request, service string) string {
-	switch {
-	case r.Header.Get("X-Amz-Target") != "":
-		return "awsJson1_1"
-	case isForm(r):
-		return "awsQuery"
-	case strings.HasPrefix(service, "s3"), service == "route53", service == "cloudfront":
-		return "restXml"
-	}
-	return "restJson1"
 }
 
 // names returns the signing names of the available services in order.

@@ -15,6 +15,7 @@ import (
 	taggingtypes "github.com/aws/aws-sdk-go-v2/service/resourcegroupstaggingapi/types"
 
 	"hive/awsd/cloudtrailapi"
+	"hive/awsd/cloudwatchapi"
 	"hive/awsd/protocol"
 	"hive/awsd/taggingapi"
 	"hive/iam/principal"
@@ -110,12 +111,16 @@ func TestWhoAsksForAServiceThatIsNotThereCanReadTheRefusal(t *testing.T) {
 	r := start(t, func(c *Config) {
 		jsonServices(c)
 		withBlocks(&blocks{})(c)
+		c.Services = append(c.Services, Service{API: cloudwatchapi.API()})
 	})
 	for service, ask := range map[string]struct{ method, header, value, body, answer string }{
-		"dynamodb": {"POST", "X-Amz-Target", "DynamoDB_20120810.ListTables", "{}", `"__type":"InvalidSignatureException"`},
-		"sns":      {"POST", "Content-Type", "application/x-www-form-urlencoded; charset=utf-8", "Action=ListTopics&Version=2010-03-31", "<ErrorResponse "},
-		"lambda":   {"GET", "Accept", "*/*", "", `"__type":"InvalidSignatureException"`},
-		"route53":  {"GET", "Accept", "*/*", "", "<Error><Code>SignatureDoesNotMatch</Code>"},
+		"dynamodb":   {"POST", "X-Amz-Target", "DynamoDB_20120810.ListTables", "{}", `"__type":"UnknownOperationException"`},
+		"sns":        {"POST", "Content-Type", "application/x-www-form-urlencoded; charset=utf-8", "Action=ListTopics&Version=2010-03-31", "<ErrorResponse "},
+		"lambda":     {"GET", "Accept", "*/*", "", `"__type":"UnknownOperationException"`},
+		"cloudfront": {"GET", "Accept", "*/*", "", "<ErrorResponse "},
+		"s3express":  {"GET", "Accept", "*/*", "", "<Error><Code>InvalidRequest</Code>"},
+		"s3tables":   {"GET", "Accept", "*/*", "", `"__type":"UnknownOperationException"`},
+		"gamelift":   {"POST", "Smithy-Protocol", "rpc-v2-cbor", "", "\x66__type\x6dInvalidAction"},
 	} {
 		req, err := http.NewRequest(ask.method, *r.endpoint(0, false)+"/", strings.NewReader(ask.body))
 		if err != nil {
@@ -130,7 +135,7 @@ func TestWhoAsksForAServiceThatIsNotThereCanReadTheRefusal(t *testing.T) {
 		}
 		body, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
-		if err != nil || !strings.Contains(string(body), ask.answer) || !strings.Contains(string(body), "not '"+service+"'") {
+		if err != nil || !strings.Contains(string(body), ask.answer) || !strings.Contains(string(body), service+"' is not available") {
 			t.Errorf("%s: %s %s %v", service, resp.Status, body, err)
 		}
 	}

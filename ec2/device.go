@@ -13,7 +13,7 @@ import (
 )
 
 // deviceName matches the names that a volume can be attached under. Source: "Device names for volumes on Amazon EC2 instances".
-var deviceName = regexp.MustCompile(`^(/dev/)?(sd[a-z]([1-9]|1[0-5])?|xvd[a-z]|xvd[b-d][a-z])$`)
+var deviceName = regexp.MustCompile(`^(/dev/)?(sd[a-z]([1-9]|1[0-5])?|xvd[a-z]|xvd[a-d][a-z])$`)
 
 func badMapping(format string, args ...any) *protocol.Error {
 	return base.Bad("InvalidBlockDeviceMapping", format, args...)

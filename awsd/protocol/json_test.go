@@ -36,7 +36,7 @@ func TestABadJSONRequestIsTheServicesOwnError(t *testing.T) {
 	}{
 		"no such path":        {"GET", "/volumes", "", 404, "UnknownOperationException", ""},
 		"empty label":         {"GET", "/snapshots//blocks", "", 404, "UnknownOperationException", ""},
-		"slash at the end":    {"POST", "/snapshots/", "{}", 404, "UnknownOperationException", ""},
+		"an empty segment":    {"POST", "/snapshots//", "{}", 404, "UnknownOperationException", ""},
 		"not JSON":            {"POST", "/snapshots", "VolumeSize=1", 400, "SerializationException", ""},
 		"cut short":           {"POST", "/snapshots", `{"VolumeSize":1`, 400, "SerializationException", ""},
 		"two documents":       {"POST", "/snapshots", `{"VolumeSize":1}{}`, 400, "SerializationException", ""},

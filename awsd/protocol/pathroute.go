@@ -27,7 +27,8 @@ func newPathRoutes(a *API) *pathRoutes {
 	return rs
 }
 
-func segmentsOf(path string) []string { return strings.Split(path, "/") }
+// segmentsOf ignores a trailing slash. The SDKs' models disagree about it: botocore's have "…/rrset/".
+func segmentsOf(path string) []string { return strings.Split(strings.TrimSuffix(path, "/"), "/") }
 
 func (rs *pathRoutes) find(r *http.Request) (*Operation, error) {
 	for _, route := range rs.routes {

@@ -134,6 +134,9 @@ func (d *restReader) header(f *field, v reflect.Value) (bool, error) {
 	if s == "" && f.codec.kind != kindString {
 		return false, nil // an empty header is an absent one
 	}
+	if strings.HasPrefix(f.name, "Checksum") {
+		s = f.codec.spelled(s) // the C++ SDK sends "enabled", and others send "crc32"
+	}
 	if setScalar(f.codec, f.time, s, v) == nil {
 		return true, nil
 	}

@@ -25,6 +25,8 @@ type Service struct {
 	Objects bool
 	// Checksums allows uploads that sign the header x-amz-checksum instead of the payload.
 	Checksums bool
+	// FixedExpiry makes presigned URLs valid for 15 minutes, whatever their X-Amz-Expires says.
+	FixedExpiry bool
 	// Guarded services refuse the temporary credentials of users, except those that were issued with an MFA code.
 	Guarded bool
 

@@ -16,8 +16,11 @@ type targetRoutes struct {
 func (rs targetRoutes) find(r *http.Request) (*Operation, error) {
 	name, ok := cutTarget(r.Header.Get("X-Amz-Target"), rs.target)
 	op := rs.ops[name]
-	if !ok || op == nil || r.Method != http.MethodPost || r.URL.Path != "/" {
+	if !ok || name == "" || r.Method != http.MethodPost || r.URL.Path != "/" {
 		return nil, rs.dialect.missingAction()
+	}
+	if op == nil { // the table of Systems Manager has only the Parameter Store
+		return nil, Errorf(http.StatusBadRequest, "UnknownOperationException", "The operation %s is not supported.", name)
 	}
 	return op, nil
 }

@@ -115,15 +115,10 @@ func (d dialect) wrongService(c *Claim, service string) *protocol.Error {
 		"Credential should be scoped to correct service: '"+service+"'.")
 }
 
-// NotServed refuses a request to a service that no endpoint here has, in the words of like; offered are those that it has.
-func NotServed(c *Claim, like *protocol.Service, offered []string) error {
-	return dialectOf(like).reword(refuse(http.StatusForbidden, "SignatureDoesNotMatch",
-		"Credential should be scoped to correct service: this endpoint serves "+strings.Join(offered, ", ")+", not '"+c.Service+"'."))
-}
-
 // wrongRegion: the scope is of another region. S3 clients read the right one and sign again.
 func (d dialect) wrongRegion(c *Claim, region string) *protocol.Error {
-	err := d.wrongScope(c, "the region '"+c.Region+"' is wrong; expecting '"+region+"'", "Credential should be scoped to a valid region.")
+	err := d.wrongScope(c, "the region '"+c.Region+"' is wrong; expecting '"+region+"'",
+		"Credential should be scoped to a valid region, not '"+c.Region+"'. The region of this endpoint is '"+region+"'.")
 	if d == dialectS3 {
 		err.Fields = append(err.Fields, protocol.Field{Name: "Region", Value: region})
 		err.Header = http.Header{"X-Amz-Bucket-Region": {region}}

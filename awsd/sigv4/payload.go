@@ -122,6 +122,7 @@ func decodedLength(r *http.Request) (int64, error) {
 // describeDecoded makes the headers of an aws-chunked request those of its decoded payload.
 func describeDecoded(r *http.Request, size int64) {
 	r.ContentLength = size
+	r.Header["Content-Length"] = []string{strconv.FormatInt(size, 10)}
 	r.TransferEncoding = nil
 	var kept []string
 	for _, value := range r.Header["Content-Encoding"] {

@@ -109,6 +109,9 @@ func (v *Verifier) verify(r *http.Request, c *Claim, service *protocol.Service, 
 	if err := v.checkScope(c, service, d); err != nil {
 		return nil, nil, err
 	}
+	if service.FixedExpiry {
+		c.expires = MaxSkew
+	}
 	if err := v.checkTime(c, d); err != nil {
 		return nil, nil, err
 	}
@@ -193,7 +196,9 @@ func (v *Verifier) checkScope(c *Claim, service *protocol.Service, d dialect) er
 	if c.Service != service.Name {
 		return d.wrongService(c, service.Name)
 	}
-	if c.Region != v.Region && !(service.Global && (c.Region == globalHome || c.Region == "")) { // "" of an SDK that was told none
+	// With a custom endpoint, SDKs sign for the configured region, even if that is "aws-global" or none.
+	global := c.Region == globalHome || c.Region == "aws-global" || c.Region == ""
+	if c.Region != v.Region && !(service.Global && global) {
 		return d.wrongRegion(c, v.Region)
 	}
 	if c.stamp[:8] != c.Date {

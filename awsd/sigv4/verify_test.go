@@ -159,7 +159,7 @@ func TestRefusals(t *testing.T) {
 		{"a header that S3 obeys, unsigned", "s3", unsignedACL, 403, "AccessDenied"},
 		{"presigned, too old", "s3", presign(t, "GET", "s3", "/b/k?X-Amz-Expires=60", noon().Add(-61*time.Second)), 403, "AccessDenied"},
 		{"presigned, not yet", "s3", presign(t, "GET", "s3", "/b/k?X-Amz-Expires=60", noon().Add(16*time.Minute)), 403, "AccessDenied"},
-		{"presigned, too old", "sts", presign(t, "GET", "sts", "/?X-Amz-Expires=60", noon().Add(-61*time.Second)), 403, "SignatureDoesNotMatch"},
+		{"presigned, too old", "iam", presign(t, "GET", "iam", "/?X-Amz-Expires=60", noon().Add(-61*time.Second)), 403, "SignatureDoesNotMatch"},
 		{"presigned, too old", "ec2", presign(t, "GET", "ec2", "/?X-Amz-Expires=60", noon().Add(-61*time.Second)), 400, "RequestExpired"},
 		{"presigned for more than a week", "s3", presign(t, "GET", "s3", "/b/k?X-Amz-Expires=604801", noon()), 400, "AuthorizationQueryParametersError"},
 		{"presigned for less than nothing", "s3", presign(t, "GET", "s3", "/b/k?X-Amz-Expires=-1", noon()), 400, "AuthorizationQueryParametersError"},
@@ -196,7 +196,7 @@ func TestSkewIsAllowedUpToFifteenMinutes(t *testing.T) {
 
 func TestGlobalServicesMaySignForTheirHomeOrForNoRegion(t *testing.T) {
 	for _, service := range []string{"iam", "sts"} {
-		for _, region := range []string{"us-east-1", ""} {
+		for _, region := range []string{"us-east-1", "aws-global", ""} {
 			r := request(t, "GET", "host.test", "/", "", nil)
 			sign(t, r, service, region, "", noon())
 			if _, _, err := verify(testVerifier(), r, service); err != nil {

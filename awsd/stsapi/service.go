@@ -11,7 +11,9 @@ import (
 func service() protocol.Service {
 	return protocol.Service{
 		Title: "STS", Product: "AWS Security Token Service", Global: true, Unsigned: []string{"AssumeRoleWithSAML", "AssumeRoleWithWebIdentity"},
-		Denial: protocol.Denial{Resources: protocol.ByEveryARN},
+		// Kubernetes clients presign GetCallerIdentity for 60 seconds or less, and use it as a token for 14 minutes.
+		FixedExpiry: true,
+		Denial:      protocol.Denial{Resources: protocol.ByEveryARN},
 		Audited: func(op string, _ bool) bool { // the operations that issue credentials
 			return strings.HasPrefix(op, "Assume") || slices.Contains([]string{"GetSessionToken", "GetFederationToken", "GetWebIdentityToken"}, op)
 		},

@@ -149,7 +149,7 @@ func TestBucketsReplicateWithinAClusterAndToAnother(t *testing.T) {
 	b.replicate("far", "here")
 
 	key, ctx := "ä/b c+d", t.Context()
-	first := a.put("here", key, "one")
+	first := a.put("here", key, "") // an empty body has a length too
 	second := a.put("here", key, "two")
 	for _, version := range []string{first, second} {
 		a.wait("here", key, version, "COMPLETED")

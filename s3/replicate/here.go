@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"hive/iam/principal"
 )
@@ -31,6 +32,7 @@ func (t Here) RoundTrip(r *http.Request) (answer *http.Response, err error) {
 	w := &recorder{header: http.Header{}}
 	in := r.Clone(context.WithValue(r.Context(), callerKey{}, t.Caller))
 	in.RequestURI, in.RemoteAddr = r.URL.RequestURI(), "@"
+	in.Header.Set("Content-Length", strconv.FormatInt(r.ContentLength, 10)) // as a transport over the network does
 	if in.Body == nil {
 		in.Body = http.NoBody
 	}
