@@ -26,6 +26,8 @@ type room struct {
 var rooms = []room{
 	{"hive/internal/order", "", "",
 		"sorts: a leaf that everybody may use"},
+	{"hive/internal/supervise", "", "golang.org/x/sync/errgroup",
+		"contains the panics of background workers: a leaf that all but the state machine may use"},
 	{"hive/iam/principal", "", "",
 		"a leaf: every room names the caller, so it may pull in nothing"},
 	{"hive/iam/policy", "hive/iam/principal", "",
@@ -88,12 +90,12 @@ var rooms = []room{
 		"hashes several messages at once: it knows nothing of S3"},
 	{"hive/s3/replicate", "hive/s3 hive/fsm hive/awsd/s3api hive/iam/principal", "github.com/aws/aws-sdk-go-v2/...",
 		"sends what S3 has decided to copy: the roles and the destinations are handed in"},
-	{"hive/s3/batch", "hive/s3 hive/fsm hive/awsd/protocol hive/awsd/operation hive/iam/principal hive/internal/tick", "github.com/aws/aws-sdk-go-v2/... github.com/minio/... golang.org/x/sync/errgroup",
+	{"hive/s3/batch", "hive/s3 hive/fsm hive/awsd/protocol hive/awsd/operation hive/iam/principal hive/internal/tick", "github.com/aws/aws-sdk-go-v2/... github.com/minio/...",
 		"jobs are calls of S3's operations, which are handed in: it stores no object itself"},
-	{"hive/s3/notify", "hive/fsm", "github.com/nats-io/... golang.org/x/sync/errgroup",
+	{"hive/s3/notify", "hive/fsm", "github.com/nats-io/...",
 		"follows the notices of changes and tells the targets that are handed in: it parses no configuration"},
 	{"hive/s3", "hive/s3/accesslog hive/s3/columnar hive/s3/multimd5 hive/s3/notify hive/internal/fastaes hive/internal/tick hive/iam/access hive/iam/policy hive/iam/principal hive/fsm hive/shard hive/awsd/protocol hive/awsd/operation hive/awsd/s3api hive/awsd/s3controlapi hive/internal/seal",
-		"github.com/aws/aws-sdk-go-v2/... github.com/minio/... github.com/cespare/xxhash/v2 github.com/zeebo/xxh3 golang.org/x/sync/errgroup",
+		"github.com/aws/aws-sdk-go-v2/... github.com/minio/... github.com/cespare/xxhash/v2 github.com/zeebo/xxh3",
 		"a service means operations; it neither serves HTTP nor knows Raft"},
 	{"hive/ebs/ebstest", "hive/fsm hive/shard hive/ebs hive/ebs/... hive/internal/vfs hive/internal/fsmtest", "github.com/hashicorp/raft golang.org/x/...",
 		"nodes of volumes in one process, for tests and benchmarks"},
@@ -118,7 +120,7 @@ var rooms = []room{
 	{"hive/ec2/network", "hive/ec2/base hive/iam/policy hive/iam/principal hive/fsm hive/awsd/operation", "github.com/aws/aws-sdk-go-v2/...",
 		"the operations of VPC: ec2 builds on it, so it reads about instances in the state"},
 	{"hive/ec2", "hive/ec2/base hive/ec2/network hive/ec2/blockdevice hive/ec2/launchtemplate hive/iam/principal hive/fsm hive/awsd/protocol hive/awsd/operation hive/awsd/ec2api hive/awsd/ebsapi hive/awsd/instanceconnectapi hive/internal/uefivars hive/internal/gpt hive/internal/tick",
-		"github.com/aws/aws-sdk-go-v2/... golang.org/x/crypto/... golang.org/x/sync/errgroup",
+		"github.com/aws/aws-sdk-go-v2/... golang.org/x/crypto/...",
 		"a service means operations: it records what is wanted and touches no guest, block or network"},
 	{"hive/ssm", "hive/iam/principal hive/fsm hive/awsd/protocol hive/awsd/operation hive/awsd/ssmapi", "github.com/aws/aws-sdk-go-v2/...",
 		"a service means operations: parameters are records, and other services read them there"},
@@ -241,6 +243,9 @@ var rooms = []room{
 		"whole-system tests drive the built program: what they import of it they cannot prove"},
 }
 
+// leaves may be imported without a mention in a row.
+var leaves = []string{"hive/internal/order", "hive/internal/supervise"}
+
 // foreignInTests are modules that only tests may import, anywhere.
 var foreignInTests = []string{
 	"github.com/anishathalye/porcupine", "pgregory.net/rapid", "github.com/rogpeppe/go-internal/...", "github.com/hashicorp/raft",
@@ -258,6 +263,8 @@ var refused = []struct{ name, in, reason string }{
 	{"math/rand", "hive/fsm", "Apply must give the same on every node"},
 	{"math/rand/v2", "hive/fsm", "Apply must give the same on every node"},
 	{"crypto/rand", "hive/fsm", "Apply must give the same on every node"},
+	{"hive/internal/supervise", "hive/fsm", "a node that skipped an entry would diverge from the others"},
+	{"hive/internal/supervise", "hive/raftnode", "applying the log is fail-stop"},
 	{"os/exec", "hive/fsm", "Apply has no side effects"},
 	{"net", "hive/fsm", "Apply has no side effects"},
 	{"net/http", "hive/fsm", "Apply has no side effects"},
@@ -339,7 +346,7 @@ func TestEveryPackageImportsOnlyWhatItsRoomMay(t *testing.T) {
 			for _, name := range names {
 				allowed := isStandard(name) || name == "C"
 				if isOwn(name) {
-					allowed = name == p.ImportPath || name == "hive/internal/order" || matchesAny(own, name)
+					allowed = name == p.ImportPath || slices.Contains(leaves, name) || matchesAny(own, name)
 				} else if !allowed {
 					allowed = matchesAny(foreign, name)
 				}

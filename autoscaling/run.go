@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -72,22 +73,36 @@ func (s *Service) lookAtAll(ctx context.Context, seen *checks) {
 		if ctx.Err() != nil {
 			return
 		}
-		if judges && !g.Ending {
-			if err := s.measure(ctx, &g); err != nil {
-				s.complain(ctx, &g, "the metrics of an Auto Scaling group cannot be kept", err)
-			}
-			if err := s.judge(ctx, &g); err != nil {
-				s.complain(ctx, &g, "the policies of an Auto Scaling group cannot be followed; they are tried again", err)
-			}
+		current := fsm.ScalingGroups.Revision(s.cfg.Control, g.Key())
+		group := supervise.Record("Auto Scaling group", string(g.Account)+"/"+g.Name, g.Rev, current)
+		if judges && !g.Ending { // quarantined separately, so that failed instances are still replaced
+			policies := supervise.Record("scaling policies of group", group.ID, g.Rev, current)
+			supervise.Do(ctx, policies, func() { s.applyPolicies(ctx, g) })
 		}
-		if _, asked := seen.failed[g.Account]; !asked {
-			if seen.failed[g.Account], err = s.cfg.Compute.Impaired(ctx, g.Account); err != nil {
-				s.complain(ctx, &g, "the status checks of an Auto Scaling group's instances cannot be read", err)
-			}
+		supervise.Do(ctx, group, func() { s.reconcile(ctx, g, seen) })
+	}
+}
+
+// applyPolicies publishes a group's metrics and evaluates its scaling policies.
+func (s *Service) applyPolicies(ctx context.Context, g fsm.ScalingGroup) {
+	if err := s.measure(ctx, &g); err != nil {
+		s.complain(ctx, &g, "the metrics of an Auto Scaling group cannot be kept", err)
+	}
+	if err := s.judge(ctx, &g); err != nil {
+		s.complain(ctx, &g, "the policies of an Auto Scaling group cannot be followed; they are tried again", err)
+	}
+}
+
+// reconcile checks the health of a group's instances and brings it closer to its desired capacity.
+func (s *Service) reconcile(ctx context.Context, g fsm.ScalingGroup, seen *checks) {
+	if _, asked := seen.failed[g.Account]; !asked {
+		var err error
+		if seen.failed[g.Account], err = s.cfg.Compute.Impaired(ctx, g.Account); err != nil {
+			s.complain(ctx, &g, "the status checks of an Auto Scaling group's instances cannot be read", err)
 		}
-		if err := s.converge(ctx, &g, seen.failed[g.Account]); err != nil {
-			s.complain(ctx, &g, "an Auto Scaling group cannot be brought to its size; it is tried again", err)
-		}
+	}
+	if err := s.converge(ctx, &g, seen.failed[g.Account]); err != nil {
+		s.complain(ctx, &g, "an Auto Scaling group cannot be brought to its size; it is tried again", err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"hive/cloudwatch/points"
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -50,21 +51,29 @@ func (s *Service) look(ctx context.Context, judged map[fsm.AlarmID]int64) {
 		if ctx.Err() != nil {
 			return
 		}
-		if len(x.Owed) > 0 {
-			s.settle(ctx, x)
-		}
-		round := s.cfg.Clock().Unix()/60 + x.Defined
-		if judged[x.ID] == round {
-			continue
-		}
-		if err := s.evaluateAlarm(ctx, x); err != nil {
-			if ctx.Err() == nil && !errors.Is(err, fsm.ErrNewer) && !errors.Is(err, points.ErrClosed) {
-				s.cfg.Log.WarnContext(ctx, "an alarm cannot be evaluated", "alarm", x.Name, "account", x.Account, "err", err)
-			}
-			continue
-		}
-		judged[x.ID] = round
+		current := fsm.Alarms.Revision(s.cfg.Control, fsm.AlarmKey(x.Account, x.Name))
+		supervise.Do(ctx, supervise.Record("alarm", x.ARN(s.cfg.Region), x.Rev, current), func() {
+			s.handleAlarm(ctx, x, judged)
+		})
 	}
+}
+
+// handleAlarm executes an alarm's pending actions, and evaluates it if that is due.
+func (s *Service) handleAlarm(ctx context.Context, x fsm.Alarm, judged map[fsm.AlarmID]int64) {
+	if len(x.Owed) > 0 {
+		s.settle(ctx, x)
+	}
+	round := s.cfg.Clock().Unix()/60 + x.Defined
+	if judged[x.ID] == round {
+		return
+	}
+	if err := s.evaluateAlarm(ctx, x); err != nil {
+		if ctx.Err() == nil && !errors.Is(err, fsm.ErrNewer) && !errors.Is(err, points.ErrClosed) {
+			s.cfg.Log.WarnContext(ctx, "an alarm cannot be evaluated", "alarm", x.Name, "account", x.Account, "err", err)
+		}
+		return
+	}
+	judged[x.ID] = round
 }
 
 func (s *Service) evaluateAlarm(ctx context.Context, x fsm.Alarm) error {

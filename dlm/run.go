@@ -14,6 +14,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -71,15 +72,17 @@ func (s *Service) lookAtAll(ctx context.Context, swept *time.Time) {
 		*swept = now
 	}
 	for _, x := range all {
+		current := fsm.SnapshotPolicies.Revision(s.cfg.Control, x.ID)
+		policy := supervise.Record("lifecycle policy", x.ID, x.Rev, current)
 		for i, run := range x.Runs {
 			var err error
 			switch {
 			case ctx.Err() != nil:
 				return
 			case run.Due != 0 && run.Due <= now.UnixMilli() && run.Retry <= now.UnixMilli():
-				err = s.run(ctx, x.ID, i)
+				supervise.Do(ctx, policy, func() { err = s.run(ctx, x.ID, i) })
 			case sweeps:
-				err = s.sweep(ctx, &x, i)
+				supervise.Do(ctx, policy, func() { err = s.sweep(ctx, &x, i) })
 			}
 			if err != nil && ctx.Err() == nil {
 				s.cfg.Log.WarnContext(ctx, "a lifecycle policy cannot be carried out; it is tried again", "policy", x.ID, "account", x.Account, "err", err)
@@ -185,7 +188,7 @@ func reason(err error) string {
 func each[T any](all []T, do func(T) error) error {
 	var mu sync.Mutex // guards failed
 	var failed error
-	var running sync.WaitGroup
+	var running supervise.WaitGroup
 	places := make(chan struct{}, maxAtOnce)
 	for _, x := range all {
 		places <- struct{}{}

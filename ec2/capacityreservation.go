@@ -15,6 +15,7 @@ import (
 	"hive/ec2/base"
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/supervise"
 )
 
 const (
@@ -406,19 +407,20 @@ func (s *Service) ModifyInstanceCapacityReservationAttributes(ctx context.Contex
 // tendReservations ends capacity reservations whose time is over, takes free room from nodes that can run nothing to others, and forgets those
 // that have ended a while ago.
 func (s *Service) tendReservations(ctx context.Context) error {
-	var due []fsm.CapacityReservationID
+	var due []fsm.CapacityReservation
 	err := s.Control.View(func(v *fsm.View) error {
 		for _, state := range []string{fsm.ReservationActive, fsm.ReservationCancelled, fsm.ReservationExpired} {
 			for _, x := range fsm.CapacityReservations.By(v, fsm.ByState, state) {
 				if s.forgotten(x) || s.expired(x) || x.State == fsm.ReservationActive && s.astray(v, x) >= 0 {
-					due = append(due, x.ID)
+					due = append(due, x)
 				}
 			}
 		}
 		return nil
 	})
-	for _, id := range due {
-		err = errors.Join(err, s.Decide(ctx, nil, func(d *fsm.Draft) error {
+	for _, x := range due {
+		id := x.ID
+		decide := func(d *fsm.Draft) error {
 			switch x, ok := fsm.CapacityReservations.Read(d, id); {
 			case !ok:
 			case s.forgotten(x):
@@ -430,7 +432,9 @@ func (s *Service) tendReservations(ctx context.Context) error {
 				s.rehold(d, x)
 			}
 			return nil
-		}))
+		}
+		r := supervise.Record("capacity reservation", id, x.Rev, fsm.CapacityReservations.Revision(s.Control, id))
+		supervise.Do(ctx, r, func() { err = errors.Join(err, s.Decide(ctx, nil, decide)) })
 	}
 	return err
 }

@@ -8,9 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -102,7 +101,7 @@ func (s *Service) recordExport(ctx context.Context, task *fsm.ExportTask, change
 // carryOutExport carries one export out, and records how it ended. When ctx ends it stays active, to be begun again.
 func (s *Service) carryOutExport(ctx context.Context, task fsm.ExportTask, dir string) {
 	log := s.Log.With("task", task.ID)
-	err := s.export(ctx, &task, dir)
+	err := supervise.Guard(ctx, "ec2-exports", func() error { return s.export(ctx, &task, dir) })
 	if gone := os.RemoveAll(dir); gone != nil {
 		log.ErrorContext(ctx, "an export's files are not removed", "dir", dir, "err", gone)
 	}
@@ -254,7 +253,7 @@ func (s *Service) readWindow(ctx context.Context, id fsm.SnapshotID, f *os.File,
 	if err != nil {
 		return err
 	}
-	group, inner := errgroup.WithContext(ctx)
+	group, inner := supervise.WithContext(ctx)
 	group.SetLimit(exportReadsAhead)
 	for _, off := range blocks {
 		if inner.Err() != nil {

@@ -10,11 +10,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"hive/ec2/blockdevice"
 	"hive/fsm"
 	"hive/internal/gpt"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -123,7 +122,7 @@ func (s *Service) record(ctx context.Context, task *fsm.ImportTask, change func(
 // carryOut carries one import out, and records how it ended. When ctx ends it stays active, to be begun again.
 func (s *Service) carryOut(ctx context.Context, task fsm.ImportTask, dir string) {
 	log := s.Log.With("task", task.ID)
-	err := s.carry(ctx, &task, dir)
+	err := supervise.Guard(ctx, "ec2-imports", func() error { return s.carry(ctx, &task, dir) })
 	if gone := os.RemoveAll(dir); gone != nil {
 		log.ErrorContext(ctx, "an import's files are not removed", "dir", dir, "err", gone)
 	}
@@ -411,7 +410,7 @@ func bootOf(disk io.ReaderAt) (string, error) {
 // writeBlocks writes what is not zero, several writes at a time.
 func (s *Service) writeBlocks(ctx context.Context, d newDisk, tell func(done int64) error) error {
 	id, size := d.begin.Snapshot.ID, d.size
-	group, inner := errgroup.WithContext(ctx)
+	group, inner := supervise.WithContext(ctx)
 	group.SetLimit(importWriters)
 	for off := int64(0); off < size && inner.Err() == nil; off += importWrite {
 		if err := tell(off); err != nil {

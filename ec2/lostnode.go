@@ -10,6 +10,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/order"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -232,7 +233,11 @@ func (s *Service) rescue(ctx context.Context, from absent, stuck map[fsm.Instanc
 		return int(min(max(a.Created-b.Created, -1), 1))
 	})
 	for _, i := range all {
-		to, why, e := s.rescueOne(ctx, i.Instance, from)
+		var to fsm.NodeID
+		var why string
+		var e error
+		failover := supervise.Record("failover of instance", i.ID, i.Rev, fsm.Instances.Revision(s.Control, i.ID))
+		supervise.Do(ctx, failover, func() { to, why, e = s.rescueOne(ctx, i.Instance, from) })
 		switch {
 		case e != nil:
 			err = errors.Join(err, fmt.Errorf("%s: %w", i.ID, e))

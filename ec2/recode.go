@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 // An encrypted copy of a snapshot that is not encrypted is written by a hidden volume, which begins with the content of the original and has a
@@ -49,7 +48,7 @@ func (s *Service) recode(ctx context.Context) error {
 	}
 	limited, cancel := context.WithTimeout(ctx, recodeTime)
 	defer cancel()
-	var all errgroup.Group
+	all := supervise.NewGroup()
 	all.SetLimit(recodesAtOnce)
 	for _, id := range pending {
 		all.Go(func() error {

@@ -3,10 +3,10 @@ package ec2
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -38,12 +38,12 @@ func (s *Service) Run(ctx context.Context) error {
 		{do: s.recode, tables: []fsm.AnyTable{fsm.Snapshots}},
 		{do: func(ctx context.Context) error { return s.giveUpBuilders(ctx, builders) }, forget: func() { clear(builders) }},
 	}
-	var work sync.WaitGroup
-	work.Go(func() { s.runImports(ctx) })
-	work.Go(func() { s.runExports(ctx) })
-	work.Go(func() { s.followNodes(ctx) })
+	var work supervise.WaitGroup
+	work.Go(func() { supervise.Loop(ctx, "ec2-imports", s.runImports) })
+	work.Go(func() { supervise.Loop(ctx, "ec2-exports", s.runExports) })
+	work.Go(func() { supervise.Loop(ctx, "ec2-failover", s.followNodes) })
 	for _, d := range duties {
-		work.Go(func() { s.tend(ctx, d) })
+		work.Go(func() { supervise.Loop(ctx, "ec2-controller", func(ctx context.Context) { s.tend(ctx, d) }) })
 	}
 	work.Wait()
 	return nil

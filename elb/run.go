@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -30,11 +31,12 @@ func (s *Service) Run(ctx context.Context) error {
 
 // sweep removes targets that have drained, and those whose instance was terminated.
 func (s *Service) sweep(ctx context.Context) {
-	var stale []string
+	stale := map[string]supervise.Resource{}
 	err := s.cfg.Control.View(func(v *fsm.View) error {
 		for key, g := range fsm.TargetGroups.Scan(v, "") {
 			if slices.ContainsFunc(g.Targets, func(t fsm.Target) bool { return s.over(v, &g, t) }) {
-				stale = append(stale, key)
+				current := fsm.TargetGroups.Revision(s.cfg.Control, key)
+				stale[key] = supervise.Record("target group", string(g.Account)+"/"+g.Name, g.Rev, current)
 			}
 		}
 		return nil
@@ -42,19 +44,23 @@ func (s *Service) sweep(ctx context.Context) {
 	if err != nil {
 		return // the state is closed
 	}
-	for _, key := range stale {
-		err := s.change(ctx, func(d *fsm.Draft) error {
-			g, ok := fsm.TargetGroups.Read(d, key)
-			if !ok {
-				return nil
-			}
-			g.Targets = slices.DeleteFunc(slices.Clone(g.Targets), func(t fsm.Target) bool { return s.over(d.View(), &g, t) })
-			fsm.TargetGroups.Save(d, key, g)
+	for key, group := range stale {
+		supervise.Do(ctx, group, func() { s.removeStaleTargets(ctx, key) })
+	}
+}
+
+func (s *Service) removeStaleTargets(ctx context.Context, key string) {
+	err := s.change(ctx, func(d *fsm.Draft) error {
+		g, ok := fsm.TargetGroups.Read(d, key)
+		if !ok {
 			return nil
-		})
-		if err != nil && ctx.Err() == nil {
-			s.cfg.Log.Warn("targets of a target group cannot be removed; it is tried again", "group", key, "error", err)
 		}
+		g.Targets = slices.DeleteFunc(slices.Clone(g.Targets), func(t fsm.Target) bool { return s.over(d.View(), &g, t) })
+		fsm.TargetGroups.Save(d, key, g)
+		return nil
+	})
+	if err != nil && ctx.Err() == nil {
+		s.cfg.Log.Warn("targets of a target group cannot be removed; it is tried again", "group", key, "error", err)
 	}
 }
 

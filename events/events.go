@@ -23,6 +23,7 @@ import (
 
 	"hive/events/natsd"
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -160,9 +161,8 @@ func (b *Bridge) embedded() bool { return *b.elsewhere.Load() == "" }
 
 // serve runs as long as NATS is at url.
 func (b *Bridge) serve(ctx context.Context, url string) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var work sync.WaitGroup
+	work, ctx := supervise.Scope(ctx)
+	defer work.Stop()
 	if url == "" {
 		work.Go(func() { b.keepServer(ctx) })
 		work.Go(func() { b.keepAnswering(ctx) })
@@ -175,8 +175,6 @@ func (b *Bridge) serve(ctx context.Context, url string) {
 		case <-ctx.Done():
 		}
 	}
-	cancel()
-	work.Wait()
 }
 
 // keepServer starts the server, and starts it again whenever it has ended.
@@ -203,9 +201,9 @@ func (b *Bridge) pause(ctx context.Context) {
 // keepWatch closes connections of accounts whose credentials are no longer valid.
 func (b *Bridge) keepWatch(ctx context.Context) {
 	wake := make(chan struct{}, 1)
-	var work sync.WaitGroup
+	work, ctx := supervise.Scope(ctx)
 	work.Go(func() { wakes(ctx, b.cfg.Groups[:1], wake) })
-	defer work.Wait()
+	defer work.Stop()
 	for {
 		select {
 		case <-wake:
@@ -251,17 +249,12 @@ func (b *Bridge) takeTurns(ctx context.Context) {
 
 // begin starts to publish. The returned function stops that and waits for its end.
 func (b *Bridge) begin(ctx context.Context) func() {
-	own, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
+	work, ctx := supervise.Scope(ctx)
 	b.cfg.Log.Info("this node publishes the events")
 	b.publishing.Store(true)
-	go func() {
-		defer close(done)
-		b.publish(own)
-	}()
+	work.Go(func() { supervise.Loop(ctx, "events", b.publish) })
 	return func() {
-		cancel()
-		<-done
+		work.Stop()
 		b.publishing.Store(false)
 		b.cfg.Log.Info("this node does not publish the events any more")
 	}

@@ -2,10 +2,10 @@ package events
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 // Group is a Raft group: its committed state, and its changes.
@@ -40,7 +40,8 @@ const gather = 100 * time.Millisecond
 
 // wakes sends to wake whenever one of the Raft groups has changed, until ctx ends.
 func wakes(ctx context.Context, groups []Group, wake chan<- struct{}) {
-	var work sync.WaitGroup
+	work, ctx := supervise.Scope(ctx)
+	defer work.Stop()
 	for _, g := range groups {
 		work.Go(func() {
 			for {

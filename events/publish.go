@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -82,8 +83,8 @@ func (b *Bridge) session(ctx context.Context, began func()) error {
 		return err
 	}
 	began()
-	var work sync.WaitGroup
-	defer work.Wait()
+	work, ctx := supervise.Scope(ctx)
+	defer work.Stop()
 	defer cancel()
 	wake := make(chan struct{}, 1)
 	work.Go(func() { wakes(ctx, b.cfg.Groups, wake) })
@@ -154,20 +155,28 @@ func (s *session) drain(ctx context.Context) error {
 
 // pump sends one page of a Raft group and waits until it has arrived.
 func (s *session) pump(ctx context.Context, g Group) (int, error) {
-	s.turnstile.mu.Lock()
-	if s.peers != nil && len(s.turnstile.came) > 0 {
-		s.turnstile.mu.Unlock()
+	n, unconfirmed, err := s.pageInTurn(ctx, g)
+	if unconfirmed {
 		if err := s.confirm(ctx); err != nil {
 			return 0, err
 		}
 		return s.pump(ctx, g)
 	}
-	n, err := s.page(ctx, g)
-	s.turnstile.mu.Unlock()
 	if n == 0 || err != nil {
 		return 0, err
 	}
 	return n, s.confirm(ctx)
+}
+
+// pageInTurn calls page with the turnstile held, unless the servers that have connected must confirm first.
+func (s *session) pageInTurn(ctx context.Context, g Group) (n int, unconfirmed bool, err error) {
+	s.turnstile.mu.Lock()
+	defer s.turnstile.mu.Unlock()
+	if s.peers != nil && len(s.turnstile.came) > 0 {
+		return 0, true, nil
+	}
+	n, err = s.page(ctx, g)
+	return n, false, err
 }
 
 // page passes one page of a Raft group to NATS. The caller holds the turnstile.
@@ -181,7 +190,9 @@ func (s *session) page(ctx context.Context, g Group) (int, error) {
 		s.cfg.Log.Warn("events may be lost: they are older than what is kept", "group", g.ID, "sent", at, "oldest", p.oldest)
 	}
 	for _, n := range p.notices {
-		if err := s.send(ctx, s.cfg.Realm.Event(g.ID, n)); err != nil {
+		// An event that panics is dropped, because a retry would block all later ones.
+		err := supervise.Guard(ctx, "events", func() error { return s.send(ctx, s.cfg.Realm.Event(g.ID, n)) })
+		if _, panicked := errors.AsType[*supervise.Panic](err); err != nil && !panicked {
 			return 0, err
 		}
 	}

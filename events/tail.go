@@ -10,10 +10,10 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"sync"
 
 	"hive/events/pattern"
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 // Tail selects events from this node's state.
@@ -68,7 +68,7 @@ func (b *Bridge) readers(want Tail) ([]*reader, error) {
 
 func (b *Bridge) follow(ctx context.Context, readers []*reader, want Tail, yield func([]byte) error) error {
 	ctx, cancel := context.WithCancel(ctx)
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	defer work.Wait()
 	defer cancel()
 	wake := make(chan struct{}, 1)

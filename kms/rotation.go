@@ -13,6 +13,7 @@ import (
 	"hive/awsd/operation"
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -137,20 +138,20 @@ func (s *Service) keepDates(ctx context.Context) error {
 	isDue := func(x *fsm.CustomerKey) bool {
 		return x.Deletion != 0 && x.Deletion <= now || x.Deletion == 0 && !x.Disabled && x.Rotation != 0 && x.Rotation <= now
 	}
-	var ids []fsm.CustomerKeyID
+	revs := map[fsm.CustomerKeyID]uint64{}
 	err := s.cfg.Control.View(func(v *fsm.View) error {
 		for id, x := range fsm.CustomerKeys.Scan(v, "") {
 			if isDue(&x) {
-				ids = append(ids, id)
+				revs[id] = x.Rev
 			}
 		}
 		return nil
 	})
-	for _, id := range ids {
+	for id, rev := range revs {
 		if err != nil {
 			return err
 		}
-		err = s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
+		decide := func(v *fsm.View) (fsm.Command, error) {
 			d := fsm.NewDraft(v)
 			x, ok := fsm.CustomerKeys.Read(d, id)
 			if !ok || !isDue(&x) {
@@ -166,7 +167,9 @@ func (s *Service) keepDates(ctx context.Context) error {
 			x.Rotation = s.due(x.Period)
 			fsm.CustomerKeys.Save(d, id, x)
 			return d.Command(), nil
-		})
+		}
+		key := supervise.Record("KMS key", id, rev, fsm.CustomerKeys.Revision(s.cfg.Control, id))
+		supervise.Do(ctx, key, func() { err = s.steps.Decide(ctx, decide) })
 	}
 	return err
 }

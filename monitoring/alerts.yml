@@ -147,6 +147,18 @@ groups:
           summary: "Traffic of instances on {{ $labels.instance }} is not encrypted"
           description: "The setting network.encrypted asks for it. Run `hive status` for the reason."
 
+      - alert: HiveResourceQuarantined
+        expr: hive_quarantined_resources > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has suspended background work for a resource"
+          description: "Run `hive status` to see which one. Changing or deleting it releases it."
+      - alert: HiveWorkerPanicked
+        expr: increase(hive_worker_panics_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A background worker has panicked on {{ $labels.instance }}"
+          description: "Run `hive status` to see which one, and report the stack trace from the node's log."
       - alert: HiveBackupOld
         expr: max(hive_backup_failing) == 1 or max(hive_backup_interval_seconds) > 0 and max(time() - hive_backup_last_time_seconds) > 2 * max(hive_backup_interval_seconds)
         for: 10m

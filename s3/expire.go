@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"golang.org/x/sync/errgroup"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -36,12 +37,13 @@ const (
 
 // Run works until ctx ends.
 func (l *Lifecycle) Run(ctx context.Context) error {
-	all, ctx := errgroup.WithContext(ctx)
+	var all supervise.WaitGroup
 	for i, g := range l.Objects.cfg.Index {
-		all.Go(func() error { l.follow(ctx, i, g); return nil })
-		all.Go(func() error { l.cool(ctx, i, g); return nil })
+		all.Go(func() { supervise.Loop(ctx, "s3-lifecycle", func(ctx context.Context) { l.follow(ctx, i, g) }) })
+		all.Go(func() { supervise.Loop(ctx, "s3-cold-tier", func(ctx context.Context) { l.cool(ctx, i, g) }) })
 	}
-	return all.Wait()
+	all.Wait()
+	return nil
 }
 
 func (l *Lifecycle) day() lifecycleDay { return cmp.Or(lifecycleDay(l.Day()), fullDay) }
@@ -97,10 +99,12 @@ type sweeping struct {
 func (s *Service) sweepAll(ctx context.Context, p sweeping, done round) (round, error) {
 	now := round{day: p.day, number: p.day.number(s.agreed(ctx))}
 	var buckets []fsm.BucketName
+	configs := map[fsm.BucketName]supervise.Resource{}
 	err := s.local(s.cfg.Control, func(v *fsm.View) error {
 		for key, config := range fsm.BucketConfigs.From(v, "") {
 			if bucket, operation, _ := key.Split(); operation == opLifecycle {
 				buckets, now.rev = append(buckets, bucket), max(now.rev, config.Rev)
+				configs[bucket] = s.configResource("lifecycle rules of bucket", key, config.Rev)
 			}
 		}
 		return nil
@@ -110,9 +114,15 @@ func (s *Service) sweepAll(ctx context.Context, p sweeping, done round) (round, 
 	}
 	var failed error
 	for _, bucket := range buckets {
-		rules, err := s.rulesOf(bucket)
-		if err == nil && len(rules) > 0 {
-			err = s.sweepBucket(ctx, p, bucket, rules)
+		var err error
+		complete := supervise.Do(ctx, configs[bucket], func() {
+			var rules []lifecycleRule
+			if rules, err = s.rulesOf(bucket); err == nil && len(rules) > 0 {
+				err = s.sweepBucket(ctx, p, bucket, rules)
+			}
+		})
+		if !complete { // the pass must be repeated
+			err = fmt.Errorf("the rules of %s are quarantined", bucket)
 		}
 		if ctx.Err() != nil {
 			return now, ctx.Err()

@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -58,19 +59,21 @@ func (i *Inventories) Run(ctx context.Context) error {
 	return nil
 }
 
+// storedInventory is an inventory's configuration with its last delivery.
+type storedInventory struct {
+	key    fsm.BucketConfigKey
+	config fsm.BucketConfig
+	run    fsm.InventoryRun
+}
+
 // deliverDue delivers the inventories that are due.
 func (i *Inventories) deliverDue(ctx context.Context, day time.Duration) (failed error) {
-	type due struct {
-		key    fsm.BucketConfigKey
-		config fsm.BucketConfig
-		run    fsm.InventoryRun
-	}
-	var all []due
+	var all []storedInventory
 	err := i.Objects.view(ctx, i.Objects.cfg.Control, func(v *fsm.View) error {
 		for key, config := range fsm.BucketConfigs.Scan(v, "") {
 			if _, operation, _ := key.Split(); operation == opInventory {
 				run, _ := fsm.InventoryRuns.Get(v, key)
-				all = append(all, due{key, config, run})
+				all = append(all, storedInventory{key, config, run})
 			}
 		}
 		return nil
@@ -79,35 +82,41 @@ func (i *Inventories) deliverDue(ctx context.Context, day time.Duration) (failed
 		return err
 	}
 	for _, x := range all {
-		in, err := documents.ReadDocument(opInventory, x.config.Text)
-		if err != nil {
-			return err
-		}
-		c := in.(*sdk.PutBucketInventoryConfigurationInput).InventoryConfiguration //nolint:forcetypeassert // the operation's input
-		period := periodOf(i.Objects.agreed(ctx), day, c.Schedule)
-		if !aws.ToBool(c.IsEnabled) || x.run == (fsm.InventoryRun{Meta: x.run.Meta, Period: period, Day: day.Milliseconds()}) || checkInventory(c) != nil {
-			continue
-		}
-		if format := c.Destination.S3BucketDestination.Format; inventoryFormats[format].open == nil {
-			i.Objects.cfg.Log.WarnContext(ctx, "an inventory is not delivered: its format is not supported", "inventory", *c.Id, "format", format)
-			continue
-		}
-		err = i.deliver(ctx, x.key, &x.config, c)
-		if errors.Is(err, errInventoryRefused) {
-			i.Objects.cfg.Log.WarnContext(ctx, "an inventory cannot be delivered", "inventory", *c.Id, "err", err)
-			continue
-		}
-		if err == nil {
-			err = i.delivered(ctx, x.key, fsm.InventoryRun{Period: period, Day: day.Milliseconds()})
-		}
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("inventory %s: %w", *c.Id, err))
-		}
+		inventory := i.Objects.configResource("inventory", x.key, x.config.Rev)
+		supervise.Do(ctx, inventory, func() { failed = errors.Join(failed, i.deliverIfDue(ctx, x, day)) })
 		if ctx.Err() != nil {
 			return failed
 		}
 	}
 	return failed
+}
+
+func (i *Inventories) deliverIfDue(ctx context.Context, x storedInventory, day time.Duration) error {
+	in, err := documents.ReadDocument(opInventory, x.config.Text)
+	if err != nil {
+		return err
+	}
+	c := in.(*sdk.PutBucketInventoryConfigurationInput).InventoryConfiguration //nolint:forcetypeassert // the operation's input
+	period := periodOf(i.Objects.agreed(ctx), day, c.Schedule)
+	if !aws.ToBool(c.IsEnabled) || x.run == (fsm.InventoryRun{Meta: x.run.Meta, Period: period, Day: day.Milliseconds()}) || checkInventory(c) != nil {
+		return nil
+	}
+	if format := c.Destination.S3BucketDestination.Format; inventoryFormats[format].open == nil {
+		i.Objects.cfg.Log.WarnContext(ctx, "an inventory is not delivered: its format is not supported", "inventory", *c.Id, "format", format)
+		return nil
+	}
+	err = i.deliver(ctx, x.key, &x.config, c)
+	if errors.Is(err, errInventoryRefused) {
+		i.Objects.cfg.Log.WarnContext(ctx, "an inventory cannot be delivered", "inventory", *c.Id, "err", err)
+		return nil
+	}
+	if err == nil {
+		err = i.delivered(ctx, x.key, fsm.InventoryRun{Period: period, Day: day.Milliseconds()})
+	}
+	if err != nil {
+		return fmt.Errorf("inventory %s: %w", *c.Id, err)
+	}
+	return nil
 }
 
 // periodOf returns the number of the day or of the week. Weeks begin on Sunday, as those of AWS's inventories.

@@ -17,12 +17,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"hive/awsd/operation"
 	"hive/awsd/s3api"
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/supervise"
 	"hive/s3/multimd5"
 )
 
@@ -133,7 +132,7 @@ func (s *Service) eachIndex(ctx context.Context, fn func(ctx context.Context, i 
 	if len(s.cfg.Index) == 1 {
 		return fn(ctx, 0, s.cfg.Index[0])
 	}
-	all, ctx := errgroup.WithContext(ctx)
+	all, ctx := supervise.WithContext(ctx)
 	for i, g := range s.cfg.Index {
 		all.Go(func() error { return fn(ctx, i, g) })
 	}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 	"hive/vm/cgroup"
 	"hive/vm/qemu"
@@ -109,7 +110,7 @@ type Agent struct {
 	cgroups  cgroup.Parent
 	launches chan struct{} // a semaphore for concurrent launches
 	probed   chan struct{} // closed when host is known
-	workers  sync.WaitGroup
+	workers  supervise.WaitGroup
 
 	mu      sync.Mutex      // guards the fields below
 	life    context.Context // Run's; nil before
@@ -164,11 +165,22 @@ func New(cfg Config) (*Agent, error) {
 
 // Run manages the instances until ctx ends, and leaves the guests running. It may be called once.
 func (a *Agent) Run(ctx context.Context) error {
-	a.workers.Go(func() { a.probe(ctx) }) // guests that already run need not wait for it
+	// Guests that already run need not wait for the probe.
+	a.workers.Go(func() { supervise.Loop(ctx, worker, a.probe) })
 	a.catchUp(ctx)
 	a.mu.Lock()
 	a.life = ctx
 	a.mu.Unlock()
+	supervise.Loop(ctx, worker, func(context.Context) { a.dispatch(ctx) }) // the guests' goroutines outlive a restart
+	a.workers.Wait()
+	if left := a.left(); len(left) > 0 {
+		a.cfg.Log.Info("guests go on without the daemon", "count", len(left), "instances", left)
+	}
+	return nil
+}
+
+// dispatch wakes the goroutines of instances whose records change, until ctx ends.
+func (a *Agent) dispatch(ctx context.Context) {
 	var swept time.Time
 	for all := true; ctx.Err() == nil; {
 		changed := a.cfg.Control.Changed(fsm.Instances, fsm.Volumes, fsm.Interfaces)
@@ -185,11 +197,6 @@ func (a *Agent) Run(ctx context.Context) error {
 			all = true
 		}
 	}
-	a.workers.Wait()
-	if left := a.left(); len(left) > 0 {
-		a.cfg.Log.Info("guests go on without the daemon", "count", len(left), "instances", left)
-	}
-	return nil
 }
 
 // pause waits for d or until ctx ends.
@@ -341,7 +348,7 @@ func (a *Agent) wakeLocked(ctx context.Context, id fsm.InstanceID, mark uint64, 
 			log: a.cfg.Log.With("instance", string(id)),
 		}
 		a.guests[id] = g
-		a.workers.Go(func() { g.run(ctx) })
+		a.workers.Go(func() { supervise.Loop(ctx, worker, func(context.Context) { g.run(ctx) }) })
 	} else if !always && g.mark == mark {
 		return g
 	}

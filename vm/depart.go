@@ -191,7 +191,8 @@ func (g *guest) send(ctx context.Context, to fsm.NodeID, there arrivalAnswer) er
 	if err != nil {
 		return errors.Join(err, far.Close())
 	}
-	defer theirs.Close()           //nolint:errcheck // QEMU has its own descriptor
+	defer theirs.Close() //nolint:errcheck // QEMU has its own descriptor
+	// Unsupervised: it only copies bytes.
 	go carry.Both(near, near, far) // ends with either QEMU's end of the migration
 	err = g.giveFile(ctx, migrationFile, theirs)
 	if err == nil {

@@ -58,9 +58,11 @@ func (a *Agent) submit(life context.Context, id fsm.InstanceID, o errand) error 
 
 // do does an errand.
 func (g *guest) do(o errand) {
-	err := o.ctx.Err()
-	if err == nil {
-		err = o.do(o.ctx, g)
+	err := errQuarantined // the answer if the errand panics
+	defer func() { o.done <- err }()
+	if o.ctx.Err() != nil {
+		err = o.ctx.Err()
+		return
 	}
-	o.done <- err
+	err = o.do(o.ctx, g)
 }

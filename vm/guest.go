@@ -109,33 +109,36 @@ const (
 // run manages the guest until ctx ends or nothing of it is left on the node.
 func (g *guest) run(ctx context.Context) {
 	defer g.release()
-	for {
-		wait, done, err := g.step(ctx)
-		g.tell()
-		if ctx.Err() != nil {
-			return
-		}
-		if err != nil {
+	for finished := false; !finished && ctx.Err() == nil; {
+		g.unlessQuarantined(ctx, func() { finished = g.iterate(ctx) })
+	}
+}
+
+// iterate takes one step and waits until the next one is due. It reports whether the goroutine is finished.
+func (g *guest) iterate(ctx context.Context) bool {
+	wait, done, err := g.step(ctx)
+	g.tell()
+	if ctx.Err() != nil {
+		return true
+	}
+	if err != nil {
+		g.complain(err)
+		wait = retry
+	} else {
+		g.failure = ""
+	}
+	if done && g.a.forget(g) {
+		return true
+	}
+	if g.monitor() != nil && g.since(g.drained) >= consoleEvery {
+		g.keepConsole(ctx)
+		g.boundLog()
+		if err := errors.Join(g.keepVariables(ctx, false), g.keepTPM(ctx)); err != nil {
 			g.complain(err)
-			wait = retry
-		} else {
-			g.failure = ""
-		}
-		if done && g.a.forget(g) {
-			return
-		}
-		if g.monitor() != nil && g.since(g.drained) >= consoleEvery {
-			g.keepConsole(ctx)
-			g.boundLog()
-			if err := errors.Join(g.keepVariables(ctx, false), g.keepTPM(ctx)); err != nil {
-				g.complain(err)
-			}
-		}
-		g.await(ctx, wait)
-		if ctx.Err() != nil {
-			return
 		}
 	}
+	g.await(ctx, wait)
+	return false
 }
 
 // complain logs an error, once for as long as it stays the same.

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hive/internal/supervise"
 	"hive/vm/qemu"
 	"hive/vm/qmp"
 )
@@ -66,10 +67,10 @@ func (g *guest) openLine(ctx context.Context) (net.Conn, error) {
 	}
 	g.log.Info("somebody is connected to the serial console")
 	rest := context.WithoutCancel(ctx) // the line may last longer than its first reader
-	go func() {
+	supervise.Go(g.a.lifetime(), worker, func() {
+		defer g.closeLine(rest, l)
 		l.carry(g)
-		g.closeLine(rest, l)
-	}()
+	})
 	return conn, nil
 }
 
@@ -129,6 +130,7 @@ func (l *line) join() (net.Conn, error) {
 		return nil, errors.Join(err, ours.Close())
 	}
 	l.readers = append(l.readers, ours)
+	// Unsupervised: it only copies bytes.
 	go l.listen(ours)
 	return conn, nil
 }

@@ -142,13 +142,15 @@ func (w *world) propose(cmd fsm.Command) {
 }
 
 // start runs a new agent until shutdown.
-func (w *world) start() {
+func (w *world) start() { w.startIn(context.Background()) }
+
+func (w *world) startIn(ctx context.Context) {
 	w.t.Helper()
 	agent, err := New(w.cfg)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(ctx)
 	w.agent, w.cancel, w.ended = agent, cancel, make(chan error, 1)
 	go func() { w.ended <- agent.Run(ctx) }()
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -232,7 +233,7 @@ func all[Q any](ctx context.Context, s *Store, path string, q Q, own func(*file,
 	var (
 		mu      sync.Mutex // guards out and silent
 		silent  int
-		waiting sync.WaitGroup
+		waiting supervise.WaitGroup
 	)
 	for _, node := range s.Members() {
 		if node == s.Node {

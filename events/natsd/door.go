@@ -3,6 +3,7 @@ package natsd
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -100,20 +101,20 @@ func (s *Server) sweepLocked(live *server.Server) {
 	}
 }
 
+// grants returns the running server, or nil, and the grants of its open connections.
+func (s *Server) grants() (*server.Server, map[uint64]Grant) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.live == nil {
+		return nil, nil
+	}
+	s.sweepLocked(s.live)
+	return s.live, maps.Clone(s.conns)
+}
+
 // Recheck closes the connections whose grant is no longer valid.
 func (s *Server) Recheck(ctx context.Context) {
-	s.mu.Lock()
-	live := s.live
-	if live == nil {
-		s.mu.Unlock()
-		return
-	}
-	s.sweepLocked(live)
-	open := make(map[uint64]Grant, len(s.conns))
-	for id, g := range s.conns {
-		open[id] = g
-	}
-	s.mu.Unlock()
+	live, open := s.grants()
 	holds := map[Grant]bool{}
 	for id, g := range open {
 		if ctx.Err() != nil {

@@ -157,6 +157,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.begin(live)
 	live.Start()
 	ended := make(chan struct{})
+	// Unsupervised: it only waits.
 	go func() { live.WaitForShutdown(); close(ended) }()
 	defer func() { live.Shutdown(); <-ended }()
 	if err := ready(live, log); err != nil {

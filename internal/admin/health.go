@@ -44,6 +44,9 @@ const (
 	TroubleCopyAway    = "copy-away"    // the replica of Volume's log on Copy does not keep up
 	TroubleCopyLost    = "copy-lost"    // Copy had a replica of Volume's log and was removed
 
+	TroubleQuarantine = "quarantine"   // a worker panicked on Resource and skips it; the node has Total of these
+	TroublePanic      = "worker-panic" // Worker has panicked Count times, last at Since
+
 	// TroubleBare says that the traffic of instances to Peer is not encrypted, or that of this node itself if there is no Peer.
 	TroubleBare = "not-encrypted"
 )
@@ -60,6 +63,9 @@ type Trouble struct {
 	Count  int64        `json:"count,omitempty"`
 	Total  int64        `json:"total,omitempty"`
 	Cause  string       `json:"cause,omitempty"` // for people
+
+	Resource string `json:"resource,omitempty"` // kind and id of a quarantined resource
+	Worker   string `json:"worker,omitempty"`
 }
 
 // VolumeLogs counts the volumes whose logs get copies on other nodes.

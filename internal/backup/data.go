@@ -20,6 +20,7 @@ import (
 	"filippo.io/age"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 // Data describes the blobs that a backup names: the content of objects, and of volumes up to their last checkpoint. Blobs never change. So each
@@ -141,7 +142,7 @@ const (
 func (s *Sender) Send(ctx context.Context, from Blobs, did func(step string)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	free := make(chan struct{}, senders)
 	known := slices.Clone(s.named)
 	slices.SortFunc(known, compareBlobs)
@@ -328,13 +329,13 @@ func readIDs(r io.Reader) (out []fsm.BlobID, err error) {
 func namedBy(ctx context.Context, from Store, lists []segmentFile) (map[string][]fsm.BlobID, error) {
 	found := make([][]fsm.BlobID, len(lists))
 	failures := make([]error, len(lists))
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	free := make(chan struct{}, senders)
 	for i, l := range lists {
 		free <- struct{}{}
 		work.Go(func() {
+			defer func() { <-free }()
 			found[i], failures[i] = blobIDs(ctx, from, l.Name)
-			<-free
 		})
 	}
 	work.Wait()

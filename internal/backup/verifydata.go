@@ -13,6 +13,7 @@ import (
 	"filippo.io/age"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 // BadBlob is content that a backup cannot bring back.
@@ -60,7 +61,7 @@ type blobCheck struct {
 	cancel context.CancelCauseFunc
 	ids    []fsm.BlobID // that the backup names, in order
 	free   chan struct{}
-	work   sync.WaitGroup
+	work   supervise.WaitGroup
 	sofar  func(Checked)
 
 	mu   sync.Mutex // guards the fields below

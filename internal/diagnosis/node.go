@@ -29,7 +29,7 @@ func (d *diagnosis) nodes() {
 		for len(n.Troubles) > 0 { // troubles of one kind are reported together
 			first := n.Troubles[0]
 			same := func(t admin.Trouble) bool {
-				return t.Kind == first.Kind && t.Copy == first.Copy && t.Disk == first.Disk
+				return t.Kind == first.Kind && t.Copy == first.Copy && t.Disk == first.Disk && t.Worker == first.Worker
 			}
 			count := 0
 			for _, t := range n.Troubles {
@@ -105,6 +105,10 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 	case admin.TroubleLost:
 		d.add(fmt.Sprintf("%s cannot mend %s: too few of their shards are left.", node, words.Plural(int(t.Count), "blob")), "Their objects cannot be read.",
 			"Bring nodes back that may have their shards. Else write these objects again, or delete them.")
+	case admin.TroubleQuarantine:
+		d.quarantine(node, t)
+	case admin.TroublePanic:
+		d.workerPanic(node, t)
 	case admin.TroubleBGP:
 		d.add(fmt.Sprintf("%s has no BGP session with %s.", node, t.Cause), "The router may not lead to the public addresses of instances there.",
 			"Look whether the router has the node as a neighbour with the same ASNs and password, and lets it reach TCP port 179.")

@@ -16,6 +16,9 @@ var Catalogue = []Metric{
 	{"hive_backup_interval_seconds", Gauge, "", "Time between backups by the plan; 0 if they are made on request only."},
 	{"hive_backup_failing", Gauge, "", "1 if a backup has failed since."},
 
+	{"hive_worker_panics_total", Counter, "", "Panics of background workers that the daemon has survived."},
+	{"hive_quarantined_resources", Gauge, "", "Resources that this node's background workers skip after a panic."},
+
 	{"hive_api_requests_total", Counter, "service operation status", "Requests to the AWS ports by the class of their status: 2xx, 3xx, 4xx, 5xx, or cut if the connection ended first. Operation none: no operation was recognised."},
 	{"hive_api_request_seconds", Histogram, "service operation", "Time from the first byte of a request to the last byte of its answer."},
 	{"hive_api_received_bytes_total", Counter, "service operation", "Bytes of the requests' bodies."},

@@ -10,6 +10,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/backup"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 	"hive/raftnode"
 )
@@ -49,8 +50,8 @@ func newLogSaver(n *Node) *logSaver { return &logSaver{n: n, wake: make(chan str
 
 // run saves the log until ctx ends.
 func (s *logSaver) run(ctx context.Context) error {
-	var work sync.WaitGroup
-	defer work.Wait()
+	work, ctx := supervise.Scope(ctx)
+	defer work.Stop()
 	work.Go(func() { s.sendAll(ctx) })
 	defer s.stop()
 	for {

@@ -13,14 +13,19 @@ import (
 // errNoSchedule means that the log is not saved at all.
 var errNoSchedule = errors.New("the log is saved only while there is a schedule: `hive backup schedule --every 1h --keep 24 --to PLACE`")
 
-// flush ends the segment now, and returns once it is stored. Only the leader can do it.
-func (s *logSaver) flush(ctx context.Context) error {
+// endSegment ends the current segment if the log is being saved.
+func (s *logSaver) endSegment(ctx context.Context) (active bool, err error) {
 	s.mu.Lock()
-	active, err := s.beginLocked(ctx)
-	if active && err == nil {
+	defer s.mu.Unlock()
+	if active, err = s.beginLocked(ctx); active && err == nil {
 		err = s.endLocked(ctx)
 	}
-	s.mu.Unlock()
+	return active, err
+}
+
+// flush ends the segment now, and returns once it is stored. Only the leader can do it.
+func (s *logSaver) flush(ctx context.Context) error {
+	active, err := s.endSegment(ctx)
 	if !active && err == nil {
 		return errNoSchedule
 	}

@@ -9,6 +9,7 @@ import (
 	"hive/ebs"
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/supervise"
 )
 
 // saveVolumesWithin is how long a backup waits for the checkpoints of all volumes.
@@ -36,7 +37,7 @@ func (n *Node) saveVolumes(ctx context.Context) (late []admin.LateVolume, err er
 		return nil, err
 	}
 	var mu sync.Mutex // guards late
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for node, ids := range owned {
 		work.Go(func() {
 			some, err := n.saveVolumesOf(ctx, volumes, node, ids)

@@ -19,6 +19,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/supervise"
 )
 
 const (
@@ -56,13 +57,13 @@ func (n *Node) files(ctx context.Context) admin.NodeFiles {
 	missing := map[string]error{}
 	for name, make := range makers {
 		missing[name] = errors.New("it took too long: does the disk answer?")
-		go func() {
+		supervise.Go(n.workers.Context(ctx), "support-bundle", func() {
 			data, err := make(ctx)
 			if !strings.HasSuffix(name, ".pprof") && name != stacksFile {
 				data = redact(data)
 			}
 			ready <- made{name, data, err}
-		}()
+		})
 	}
 	out := admin.NodeFiles{Node: n.cfg.Node, Files: map[string][]byte{}}
 	for range makers {

@@ -9,6 +9,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/supervise"
 )
 
 // commonFor is how long the difference between this node's clock and the common time is used before it is determined again.
@@ -56,7 +57,7 @@ func (n *Node) leads(ctx context.Context) []time.Duration {
 		n.log.Warn("the members are not known, so their clocks are not compared", "err", err)
 	}
 	var mu sync.Mutex // guards out
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for _, id := range others {
 		work.Go(func() {
 			var millis int64

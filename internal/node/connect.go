@@ -10,11 +10,11 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"hive/fsm"
 	"hive/internal/carry"
+	"hive/internal/supervise"
 )
 
 // protoConnect is the ALPN of connections between nodes to an instance. The client sends a line with the instance and
@@ -86,8 +86,8 @@ func readLine(r io.Reader) (string, error) {
 
 // runConnect serves other nodes' connections to instances on this node.
 func (n *Node) runConnect(ctx context.Context) error {
-	var work sync.WaitGroup
-	defer work.Wait()
+	work, ctx := supervise.Scope(ctx)
+	defer work.Stop()
 	stop := context.AfterFunc(ctx, func() { n.guests.connects.Close() })
 	defer stop()
 	for {
@@ -99,6 +99,7 @@ func (n *Node) runConnect(ctx context.Context) error {
 			return fmt.Errorf("connections to instances: %w", err)
 		}
 		work.Go(func() {
+			defer supervise.Recover(ctx, "instance-connect")
 			defer conn.Close()
 			stop := context.AfterFunc(ctx, func() { conn.Close() })
 			defer stop()

@@ -55,6 +55,7 @@ func (n *Node) runEvents(ctx context.Context) error {
 	for {
 		changed := n.box.Changed()
 		bridge, stop := context.WithCancel(ctx)
+		// Unsupervised: it only waits.
 		go func() {
 			defer stop()
 			select {

@@ -3,13 +3,13 @@ package node
 import (
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"hive/fsm"
 	"hive/internal/admin"
 	"hive/internal/metrics"
+	"hive/internal/supervise"
 	"hive/internal/trace"
 	"hive/raftnode"
 )
@@ -91,7 +91,7 @@ func (g *group) ReadIndex(ctx context.Context) error {
 // tellGroups adds the figures of the Raft groups. A group whose log hangs has only those that this node counts itself.
 func (n *Node) tellGroups(p *metrics.Page) {
 	have := make([]*raftnode.Status, len(n.groups))
-	var all sync.WaitGroup
+	var all supervise.WaitGroup
 	for i, g := range n.groups {
 		all.Go(func() {
 			if s, err := g.status(); err == nil {

@@ -90,11 +90,11 @@ func bootID() (string, error) {
 }
 
 func (n *Node) runGroups(ctx context.Context) error {
-	parts := make([]func(context.Context) error, len(n.groups))
+	parts := make([]worker, len(n.groups))
 	for i, g := range n.groups {
-		parts[i] = g.Run
+		parts[i] = failStop(g.Run)
 	}
-	return together(parts...)(ctx)
+	return runWorkers(ctx, parts)
 }
 
 // localTimeout is the time limit for a query to this node's own part of a group. A running group answers at once.

@@ -119,7 +119,7 @@ func (c Config) runDir(dir Dir) string {
 
 // openInstances creates the agents of networks and instances, and returns the parts to run. It returns none if the
 // node lacks the capabilities or cannot create networks.
-func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *awsd.Server) ([]func(context.Context) error, error) {
+func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *awsd.Server) ([]worker, error) {
 	if !slices.Contains(n.caps(), cluster.CapEC2) || !slices.Contains(n.caps(), cluster.CapVPC) {
 		return nil, nil
 	}
@@ -149,7 +149,16 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 	n.guests.agent.Store(agent)
 	n.guests.instanceCalls.set(agent.Handler())
 	targets := health.Checker{Node: n.cfg.Node, Control: n.control, Dial: network.DialVPC, Log: n.log}
-	return []func(context.Context) error{targets.Run, network.Run, speaker.Run, agent.Run, n.runConnect, n.flowLogs(network).Run, n.evacuate(compute, agent), n.lease.run}, nil
+	return []worker{
+		restartable("elb-health-checks", targets.Run),
+		selfSupervised(network.Run),
+		restartable("bgp", speaker.Run),
+		selfSupervised(agent.Run),
+		selfSupervised(n.runConnect),
+		restartable("flow-logs", n.flowLogs(network).Run),
+		restartable("evacuation", n.evacuate(compute, agent)),
+		failStop(n.lease.run),
+	}, nil
 }
 
 // guestStatus returns this node's capacity for instances, or nil if it runs none.

@@ -56,6 +56,7 @@ func (n *Node) ownHealth() admin.NodeHealth {
 			}
 		}
 	}
+	out.Troubles = append(out.Troubles, n.workerTroubles()...)
 	out.Troubles = append(out.Troubles, n.bareTroubles()...)
 	return out
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 // hold keeps this node's changes back while a backup reads the states of all groups. It ends by itself, so a node that asked for it and is
@@ -86,7 +87,7 @@ func (n *Node) tellHold(ctx context.Context, method string) {
 	} else {
 		n.held.end()
 	}
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for _, id := range others {
 		work.Go(func() {
 			if err := n.askHold(ctx, method, id); err != nil {

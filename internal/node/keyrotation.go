@@ -12,6 +12,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/supervise"
 )
 
 // keyCare rotates one kind of keys. All kinds go through the same steps, which are recorded in the control group. Each node does what a step asks
@@ -232,7 +233,7 @@ func (n *Node) dueKeys(have keyRecords) (due []fsm.KeyKind) {
 func (n *Node) askKeys(ctx context.Context, members []fsm.NodeID) map[fsm.NodeID]nodeKeys {
 	out := map[fsm.NodeID]nodeKeys{}
 	var mu sync.Mutex // guards out
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for _, id := range members {
 		if !n.alive(id) {
 			continue

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
+
+	"hive/internal/supervise"
 )
 
 // stage is a part of the node that runs until its context ends. Stages start in order and end in reverse order, each
@@ -33,6 +34,7 @@ func runStages(ctx context.Context, log *slog.Logger, stages []stage) error {
 		// Each stage has its own context, because it ends in its turn and not with ctx.
 		own, cancel := context.WithCancel(context.WithoutCancel(ctx))
 		done := make(chan error, 1)
+		// Unsupervised: stages are fail-stop. Their workers say for themselves what a panic does.
 		go func() {
 			err := s.run(own)
 			if own.Err() == nil {
@@ -76,7 +78,8 @@ func together(parts ...func(ctx context.Context) error) func(ctx context.Context
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		errs := make([]error, len(parts))
-		var work sync.WaitGroup
+		work, ctx := supervise.Scope(ctx)
+		defer work.Stop()
 		for i, part := range parts {
 			work.Go(func() {
 				if errs[i] = part(ctx); errs[i] != nil {

@@ -38,24 +38,25 @@ func (n *Node) runMembership(ctx context.Context) error {
 	self := discover.Found{
 		Cluster: n.cfg.ClusterID, Node: n.cfg.Node, Region: n.cfg.Region, Addr: net.JoinHostPort(n.cfg.Advertise, ClusterPort),
 	}
-	parts := []func(context.Context) error{
-		func(ctx context.Context) error { return n.afterReplay(ctx, keeper.Run) },
-		func(ctx context.Context) error { return n.afterReplay(ctx, n.keepAddress) },
-		func(ctx context.Context) error { return n.afterReplay(ctx, n.keepCertificate) },
-		func(ctx context.Context) error { return n.afterReplay(ctx, n.keepLevel) },
-		func(ctx context.Context) error { return n.afterReplay(ctx, n.keepKeys) },
-		func(ctx context.Context) error { return n.afterReplay(ctx, n.keepBackups) },
-		func(ctx context.Context) error { return n.afterReplay(ctx, n.saver.run) },
-		func(ctx context.Context) error { return n.afterReplay(ctx, n.endRecovery) },
-		n.followEra,
-		n.traces.Run,
-		func(ctx context.Context) error { return discover.Announce(ctx, self, n.log) },
+	parts := []worker{
+		restartable("quarantine", n.workers.Run),
+		restartable("settings", func(ctx context.Context) error { return n.afterReplay(ctx, keeper.Run) }),
+		restartable("address", func(ctx context.Context) error { return n.afterReplay(ctx, n.keepAddress) }),
+		restartable("certificate", func(ctx context.Context) error { return n.afterReplay(ctx, n.keepCertificate) }),
+		restartable("level", func(ctx context.Context) error { return n.afterReplay(ctx, n.keepLevel) }),
+		restartable("key-rotation", func(ctx context.Context) error { return n.afterReplay(ctx, n.keepKeys) }),
+		restartable("backups", func(ctx context.Context) error { return n.afterReplay(ctx, n.keepBackups) }),
+		restartable("log-backup", func(ctx context.Context) error { return n.afterReplay(ctx, n.saver.run) }),
+		restartable("recovery", func(ctx context.Context) error { return n.afterReplay(ctx, n.endRecovery) }),
+		failStop(n.followEra),
+		restartable("traces", n.traces.Run),
+		restartable("discovery", func(ctx context.Context) error { return discover.Announce(ctx, self, n.log) }),
 	}
 	for _, g := range n.groups {
 		r := &cluster.Reconciler{ID: g.id, Raft: g, Control: n.control, Alive: n.alive, Elsewhen: n.elsewhen, Log: n.log}
-		parts = append(parts, r.Run)
+		parts = append(parts, restartable("membership", r.Run))
 	}
-	return together(parts...)(ctx)
+	return runWorkers(ctx, parts)
 }
 
 // readBundle loads the settings that the node wrote earlier, if their signature is valid.

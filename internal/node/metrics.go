@@ -79,6 +79,7 @@ func (n *Node) page(now time.Time) *metrics.Page {
 	n.tellMembers(p)
 	n.tellBackup(p)
 	n.requests.Tell(p)
+	n.tellWorkers(p)
 	p.Set("hive_trace_spans_dropped_total", float64(n.traces.Dropped()))
 	n.tellGroups(p)
 	n.tellDisks(p)

@@ -69,6 +69,7 @@ func (n *Node) tellEncrypts(on bool) {
 	if self, ok := n.gossip.Member(n.cfg.Node); !ok || self.Meta.Encrypts == on {
 		return
 	}
+	// Unsupervised: gossip is fail-stop.
 	go func() {
 		if err := n.announce(func(m *gossip.Meta) { m.Encrypts = on }); err != nil {
 			n.log.Warn("the others do not know yet whether this node encrypts", "encrypts", on, "err", err)

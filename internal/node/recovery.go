@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"hive/fsm"
 	"hive/gossip"
 	"hive/internal/admin"
+	"hive/internal/supervise"
 	"hive/raftnode"
 	"hive/shard"
 )
@@ -94,7 +94,7 @@ func (r recovery) survey(ctx context.Context) (survivors []logEnds, lost []fsm.N
 		return nil, nil, err
 	}
 	answers, errs := make([]logEnds, len(ask)), make([]error, len(ask))
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for i, id := range ask {
 		work.Go(func() {
 			if id == n.cfg.Node {

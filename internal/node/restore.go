@@ -246,6 +246,7 @@ func (r *restoration) copied(id fsm.GroupID, class fsm.Class, m *fsm.Machine, en
 	}
 	defer state.Close()
 	from, to := io.Pipe()
+	// Unsupervised: a command runs this, not the daemon.
 	go func() { to.CloseWithError(state.Write(to)) }() //nolint:errcheck // it always returns nil
 	return errors.Join(r.found(id, class, from, end), from.Close())
 }

@@ -25,6 +25,7 @@ import (
 	"hive/internal/operator"
 	"hive/internal/peer"
 	"hive/internal/seal"
+	"hive/internal/supervise"
 	"hive/internal/trace"
 	"hive/kms"
 	"hive/raftnode"
@@ -58,6 +59,8 @@ func Run(ctx context.Context, opts Options) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	n := &Node{dir: Dir(opts.Dir), opts: opts, log: opts.Log, stop: stop, began: time.Now(), disks: disks{leave: make(chan struct{}, 1)}}
+	n.workers = supervise.New(n.log)
+	ctx = n.workers.Context(ctx)
 	if err := n.open(ctx); err != nil {
 		return errors.Join(err, n.close())
 	}
@@ -129,6 +132,7 @@ type Node struct {
 	log  *slog.Logger
 	stop context.CancelFunc // ends the node as a signal would
 
+	workers     *supervise.Supervisor
 	began       time.Time
 	beginsAgain atomic.Bool // see again
 

@@ -85,17 +85,43 @@ func (n *Node) runServices(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, closeAll(listeners), store.Close())
 	}
-	parts := []func(context.Context) error{
-		n.runNotifier(s3service),
-		store.Run, n.emptyDisks(store), n.keepPlaces(store), volumes.Run, func(ctx context.Context) error { return volumes.Serve(ctx, n.guests.logs) },
-		n.keepLogs, n.prepareSigner, func(ctx context.Context) error { return volumes.ServeHubs(ctx, n.guests.hubs) },
+	parts := []worker{
+		restartable("s3-notifications", n.runNotifier(s3service)),
+		failStop(store.Run),
+		restartable("disk-drain", n.emptyDisks(store)),
+		restartable("shard-placement", n.keepPlaces(store)),
+		failStop(volumes.Run),
+		failStop(func(ctx context.Context) error { return volumes.Serve(ctx, n.guests.logs) }),
+		restartable("volume-log-placement", n.keepLogs),
+		restartable("ssh-signer", n.prepareSigner),
+		failStop(func(ctx context.Context) error { return volumes.ServeHubs(ctx, n.guests.hubs) }),
 	}
-	parts = append(append(parts, instances...), compute.Run, n.who.uses.Run, n.trail.Run, n.kms.Run, n.lifecycle(s3service, store).Run, n.recordLeaders, n.followLeaders, n.runEvents, n.keepHints, logs.Run, jobs.Run, n.inventories(s3service).Run)
-	parts = append(parts, n.replication(s3service, front).Run, n.watch.points.Run, n.measure, n.measureBuckets(s3service), n.watch.service.Run, n.scaling.Run, n.lifecycles.Run, n.balancing.Run)
+	parts = append(append(parts, instances...),
+		restartable("ec2-controller", compute.Run),
+		restartable("iam-last-used", n.who.uses.Run),
+		restartable("audit-trail", n.trail.Run),
+		restartable("kms", n.kms.Run),
+		restartable("s3-lifecycle", n.lifecycle(s3service, store).Run),
+		restartable("leader-records", n.recordLeaders),
+		restartable("leader-watch", n.followLeaders),
+		restartable("events", n.runEvents),
+		restartable("hints", n.keepHints),
+		restartable("s3-access-logs", logs.Run),
+		restartable("s3-batch", jobs.Run),
+		restartable("s3-inventory", n.inventories(s3service).Run),
+		restartable("s3-replication", n.replication(s3service, front).Run),
+		failStop(n.watch.points.Run),
+		restartable("instance-metrics", n.measure),
+		restartable("bucket-metrics", n.measureBuckets(s3service)),
+		restartable("alarms", n.watch.service.Run),
+		restartable("auto-scaling", n.scaling.Run),
+		restartable("dlm", n.lifecycles.Run),
+		restartable("elb", n.balancing.Run),
+	)
 	n.awsAsRoot.set(asRoot(front, n.rootCaller))
-	parts = append(parts, n.runConsole(front))
+	parts = append(parts, selfSupervised(n.runConsole(front)))
 	if len(listeners) > 0 {
-		parts = append(parts, func(ctx context.Context) error { return front.Run(ctx, listeners) })
+		parts = append(parts, selfSupervised(func(ctx context.Context) error { return front.Run(ctx, listeners) }))
 	}
 	err = inReverse(ctx, parts)
 	n.serving.set(nil)
@@ -109,7 +135,7 @@ func (n *Node) runServices(ctx context.Context) error {
 }
 
 // inReverse runs parts until ctx ends, and then ends them from the last to the first.
-func inReverse(ctx context.Context, parts []func(context.Context) error) error {
+func inReverse(ctx context.Context, parts []worker) error {
 	if len(parts) == 0 {
 		<-ctx.Done()
 		return nil
@@ -117,10 +143,12 @@ func inReverse(ctx context.Context, parts []func(context.Context) error) error {
 	rest, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	first := make(chan error, 1)
-	go func() { first <- parts[0](rest) }()
+	// Unsupervised: a panic that a worker lets through must end the process.
+	go func() { first <- parts[0].run(rest) }()
 	own, stop := context.WithCancel(ctx)
 	defer stop()
 	others := make(chan error, 1)
+	// Unsupervised: as above.
 	go func() { others <- inReverse(own, parts[1:]) }()
 	select {
 	case err := <-first: // one has ended early

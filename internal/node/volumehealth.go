@@ -8,6 +8,7 @@ import (
 	"hive/ebs"
 	"hive/ec2"
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 // stalledVolumes tells the EC2 service which volumes have stalled I/O.
@@ -25,7 +26,7 @@ func (s stalledVolumes) ask(ctx context.Context) ec2.Stalled {
 	defer cancel()
 	out := ec2.Stalled{Volumes: map[fsm.VolumeID]ec2.Stall{}}
 	var mu sync.Mutex // guards out
-	var all sync.WaitGroup
+	var all supervise.WaitGroup
 	for _, node := range s.members() {
 		all.Go(func() {
 			troubles, err := s.volumes.HealthOf(ctx, node)

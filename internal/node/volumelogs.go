@@ -11,6 +11,7 @@ import (
 	"hive/fsm"
 	"hive/internal/admin"
 	"hive/internal/cluster"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -141,7 +142,7 @@ func (n *Node) askRoom(ctx context.Context) error {
 	defer cancel()
 	full := map[fsm.NodeID]bool{}
 	var mu sync.Mutex // guards full
-	var all sync.WaitGroup
+	var all supervise.WaitGroup
 	for _, h := range hosts {
 		if !h.Alive {
 			continue

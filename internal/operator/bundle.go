@@ -7,6 +7,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/supervise"
 )
 
 const (
@@ -24,7 +25,7 @@ func (o *Operator) Bundle(ctx context.Context, give func(admin.NodeFiles)) error
 		return err
 	}
 	var giving sync.Mutex
-	var all sync.WaitGroup
+	var all supervise.WaitGroup
 	places := make(chan struct{}, bundleAtOnce)
 	for _, node := range nodes {
 		all.Go(func() {

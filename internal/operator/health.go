@@ -7,6 +7,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/supervise"
 )
 
 // statusPatience is the time limit for an answer by a part of this node or by another node.
@@ -26,6 +27,7 @@ func (q *question) ask(put func() knownState) (answer knownState, since time.Tim
 	q.mu.Lock()
 	if q.done == nil {
 		q.done, q.began = make(chan struct{}), time.Now()
+		// Unsupervised: it only reads the state, and its callers share the result.
 		go func() {
 			answer := put()
 			q.mu.Lock()
@@ -62,7 +64,7 @@ func (o *Operator) healthOf(ctx context.Context, nodes []fsm.NodeID) []admin.Nod
 	ctx, cancel := context.WithTimeout(ctx, 2*statusPatience) // twice, because each node waits for its own disk first
 	defer cancel()
 	out := make([]admin.NodeHealth, len(nodes))
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for i, node := range nodes {
 		work.Go(func() { out[i] = o.cfg.Nodes.Health(ctx, node) })
 	}

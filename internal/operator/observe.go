@@ -3,11 +3,11 @@ package operator
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/supervise"
 )
 
 // Instruments observes all nodes of the cluster, including this one. If a node cannot be asked, the Error field of the answer says why.
@@ -68,7 +68,7 @@ func observeAll[T any](ctx context.Context, nodes []fsm.NodeID, ask func(context
 	ctx, cancel := context.WithTimeout(ctx, observePatience)
 	defer cancel()
 	out := make([]T, len(nodes))
-	var all sync.WaitGroup
+	var all supervise.WaitGroup
 	for i, node := range nodes {
 		all.Go(func() { out[i] = ask(ctx, node) })
 	}

@@ -2,12 +2,12 @@ package operator
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"hive/fsm"
 	"hive/internal/admin"
 	"hive/internal/cluster"
+	"hive/internal/supervise"
 )
 
 // localPatience is the time limit for a query to this node's own part of a group. A running group answers at once.
@@ -55,7 +55,7 @@ func (o *Operator) Digests(ctx context.Context) ([]admin.Digest, error) {
 // askAll queries the servers of a group concurrently.
 func askAll[T any](ctx context.Context, g Group, servers []cluster.Server, ask func(context.Context, fsm.GroupID, fsm.NodeID) T) []T {
 	answers := make([]T, len(servers))
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for i, s := range servers {
 		work.Go(func() { answers[i] = ask(ctx, g.ID(), s.Node) })
 	}

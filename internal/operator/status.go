@@ -3,12 +3,12 @@ package operator
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"hive/fsm"
 	"hive/internal/admin"
 	"hive/internal/cluster"
+	"hive/internal/supervise"
 )
 
 // Status returns the cluster's status as this node knows it. It needs no leader and waits for no disk. With all, it
@@ -50,7 +50,7 @@ func (o *Operator) groupStatus(ctx context.Context, out *admin.Status) (control 
 	ctx, cancel := context.WithTimeout(ctx, statusPatience)
 	defer cancel()
 	out.Groups = make([]admin.Group, len(o.cfg.Groups))
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for i, g := range o.cfg.Groups {
 		work.Go(func() {
 			part, servers, err := g.Part(ctx)

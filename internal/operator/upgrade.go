@@ -3,10 +3,10 @@ package operator
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/supervise"
 )
 
 // Programs returns what each living member runs, and what is installed there.
@@ -16,7 +16,7 @@ func (o *Operator) Programs(ctx context.Context) ([]admin.Program, error) {
 		return nil, err
 	}
 	out := make([]admin.Program, len(members))
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for i, node := range members {
 		work.Go(func() { out[i] = o.cfg.Nodes.Program(ctx, node) })
 	}

@@ -3,6 +3,7 @@
 package testcluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,9 @@ type Cluster struct {
 	t     testing.TB
 	Nodes []*Node
 	Init  node.Initialised
+
+	// ExpectPanics keeps the panic of a supervised worker from failing the test.
+	ExpectPanics atomic.Bool
 
 	services []awsd.Service
 }
@@ -163,7 +167,7 @@ func (n *Node) Start() {
 	defer n.mu.Unlock()
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel, n.done = cancel, make(chan error, 1)
-	log := slog.New(slog.NewTextHandler(testWriter{n.cluster.t, n.Name}, &slog.HandlerOptions{Level: slog.LevelInfo}))
+	log := slog.New(slog.NewTextHandler(testWriter{n.cluster, n.Name}, &slog.HandlerOptions{Level: slog.LevelInfo}))
 	done := n.done
 	go func() {
 		for {
@@ -313,12 +317,15 @@ func (c *Cluster) check() {
 
 // testWriter writes a node's log to the test's log.
 type testWriter struct {
-	t    testing.TB
-	name string
+	cluster *Cluster
+	name    string
 }
 
 func (w testWriter) Write(p []byte) (int, error) {
-	w.t.Logf("%s %s", w.name, p[:max(len(p)-1, 0)])
+	if bytes.Contains(p, []byte("a worker panicked")) && !w.cluster.ExpectPanics.Load() {
+		w.cluster.t.Errorf("%s has recovered from a panic", w.name)
+	}
+	w.cluster.t.Logf("%s %s", w.name, p[:max(len(p)-1, 0)])
 	return len(p), nil
 }
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/osrg/gobgp/v4/pkg/packet/bgp"
+
+	"hive/internal/supervise"
 )
 
 const (
@@ -135,7 +137,8 @@ func (c *conversation) judge(o *bgp.BGPOpen) error {
 // announce keeps the peer's routes as they should be.
 func (c *conversation) announce(ctx context.Context) error {
 	heard, again := make(chan error, 1), make(chan struct{}, 1)
-	go func() { heard <- c.listen(again) }()
+	// Unsupervised: Guard turns a panic into the error that ends the session.
+	go func() { heard <- supervise.Guard(ctx, "bgp", func() error { return c.listen(again) }) }()
 	defer func() { c.conn.Close(); <-heard }()
 	alive := make(<-chan time.Time)
 	if c.hold > 0 {

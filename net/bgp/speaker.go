@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"hive/internal/order"
+	"hive/internal/supervise"
 )
 
 // Peer is a router to which the node announces addresses: IPv4 ones if it has an IPv4 address, and else IPv6 ones.
@@ -123,8 +124,8 @@ func (s *Speaker) Run(ctx context.Context) error {
 		return nil
 	case <-s.ready:
 	}
-	var running sync.WaitGroup
-	defer running.Wait()
+	running, ctx := supervise.Scope(ctx)
+	defer running.Stop()
 	stops := map[Peer]context.CancelCauseFunc{}
 	for ctx.Err() == nil {
 		changed := s.cfg.Changed()
@@ -174,7 +175,7 @@ func (s *Speaker) keep(ctx context.Context, p Peer) {
 	restarted := true // the node may have had a session before this process
 	for wait := minWait; ; wait = min(2*wait, maxWait) {
 		c := conversation{speaker: s, peer: p, restarted: restarted, state: state}
-		err := c.run(ctx)
+		err := supervise.Guard(ctx, "bgp", func() error { return c.run(ctx) })
 		if ctx.Err() != nil {
 			return
 		}

@@ -25,6 +25,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 	"hive/net/dns"
 	"hive/net/vpc"
@@ -128,12 +129,12 @@ func (d *Dataplane) Run(ctx context.Context) error {
 	d.run, d.began = ctx, time.Now()
 	d.mu.Unlock()
 	close(d.ready)
-	caught := make(chan struct{})
-	go func() { defer close(caught); d.catchUp(ctx) }()
+	var work supervise.WaitGroup
+	work.Go(func() { supervise.Loop(ctx, worker, d.catchUp) })
 	said, look := "", true
 	for ctx.Err() == nil {
 		changed := d.cfg.Control.Changed(vpc.Tables()...)
-		err := d.reconcile(look)
+		err := supervise.Guard(ctx, worker, func() error { return d.reconcile(look) })
 		if text := fmt.Sprint(err); err != nil && !errors.Is(err, errNotYet) && text != said {
 			d.cfg.Log.Error("the network is not as wanted", "error", err)
 			said = text
@@ -149,7 +150,7 @@ func (d *Dataplane) Run(ctx context.Context) error {
 		case <-d.wake:
 		}
 	}
-	<-caught
+	work.Wait()
 	return d.close()
 }
 
@@ -184,7 +185,7 @@ func (d *Dataplane) wanted() (vpc.State, error) {
 		if _, ok := fsm.TheCluster(v); !ok {
 			return errNotYet
 		}
-		s = d.planner.Wanted(v, d.cfg.Node, d.underlay(v))
+		s = d.plan(v)
 		return nil
 	})
 	if err == nil && !d.caught {
@@ -209,13 +210,16 @@ func (d *Dataplane) reconcile(look bool) error {
 	}
 	d.done = nil
 	errs := []error{unencrypted}
-	names, whole := map[string]bool{}, true
+	names, whole := map[string]bool{}, len(want.Skipped) == 0
+	for _, id := range want.Skipped {
+		names[d.spaceName(id)] = true
+	}
 	for _, w := range want.Spaces {
 		names[d.spaceName(w.VPC)] = true
 		if s := d.spaces[w.VPC]; !look && s != nil && reflect.DeepEqual(s.want, w) {
 			continue
 		}
-		if _, err := d.ensure(w, look); err != nil {
+		if err := d.ensureUnlessQuarantined(w, look); err != nil {
 			errs, whole = append(errs, fmt.Errorf("%s: %w", w.VPC, err)), false
 		}
 	}
@@ -332,9 +336,8 @@ func (d *Dataplane) Plug(ctx context.Context, id fsm.InterfaceID) (tap *os.File,
 // runs on this node. One that waits for its guest is removed.
 func (d *Dataplane) Unplug(ctx context.Context, id fsm.InterfaceID) error {
 	d.mu.Lock()
-	err := d.arrivals.drop(id)
-	d.mu.Unlock()
-	if err != nil {
+	defer d.mu.Unlock()
+	if err := d.arrivals.drop(id); err != nil {
 		return err
 	}
 	d.kick()

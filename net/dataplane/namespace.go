@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 // runDir is where iproute2 keeps named namespaces, so that `ip netns` shows Hive's.
@@ -22,7 +23,8 @@ const runDir = "/run/netns"
 // with its goroutine.
 func inside(ns netns.NsHandle, fn func() error) error {
 	done := make(chan error, 1)
-	go func() {
+	var thread supervise.WaitGroup
+	thread.Go(func() {
 		runtime.LockOSThread()
 		home, err := netns.Get()
 		if err == nil {
@@ -35,7 +37,8 @@ func inside(ns netns.NsHandle, fn func() error) error {
 			}
 		}
 		done <- err
-	}()
+	})
+	thread.Wait()
 	return <-done
 }
 
@@ -79,6 +82,7 @@ func openNamespace(name string) (netns.NsHandle, error) {
 // makeNamespace makes a network namespace without a name. It exists as long as something refers to it.
 func makeNamespace() (ns netns.NsHandle, err error) {
 	made := make(chan error, 1)
+	// Unsupervised: it only makes system calls.
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread ends, and its new namespace stays
 		err := unix.Unshare(unix.CLONE_NEWNET)

@@ -17,6 +17,7 @@ import (
 // temporary namespace. Otherwise the error says what is missing.
 func Possible() error {
 	done := make(chan error, 1)
+	// Unsupervised: it only makes system calls.
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread ends, and the namespace with it
 		done <- probe()

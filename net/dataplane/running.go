@@ -3,7 +3,7 @@ package dataplane
 import (
 	"context"
 
-	"golang.org/x/sync/errgroup"
+	"hive/internal/supervise"
 )
 
 // running is a group of servers that end together.
@@ -36,17 +36,17 @@ func (r *running) end() {
 }
 
 // startGroup returns a group for servers that end with the data plane. watchGroup follows once they are in it.
-func (d *Dataplane) startGroup(r *running) (*errgroup.Group, context.Context) {
+func (d *Dataplane) startGroup(r *running) (*supervise.Group, context.Context) {
 	ctx, stop := context.WithCancel(d.run)
 	r.stop, r.done = stop, make(chan struct{})
-	return errgroup.WithContext(ctx)
+	return supervise.WithContext(ctx)
 }
 
-func (d *Dataplane) watchGroup(s *space, group *errgroup.Group, done chan struct{}) {
-	go func() {
+func (d *Dataplane) watchGroup(s *space, group *supervise.Group, done chan struct{}) {
+	supervise.Go(d.run, worker, func() {
+		defer close(done)
 		if err := group.Wait(); err != nil && d.run.Err() == nil {
 			d.cfg.Log.Error("a server of a VPC ended", "vpc", s.id, "error", err)
 		}
-		close(done)
-	}()
+	})
 }

@@ -14,10 +14,10 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/net/dhcp"
 	"hive/net/dhcp6"
 	"hive/net/dns"
@@ -172,7 +172,7 @@ func (d *Dataplane) startServers(s *space) error {
 }
 
 // serveServices has the metadata service, the time service and the AWS API answer on their sockets.
-func (d *Dataplane) serveServices(ctx context.Context, group *errgroup.Group, id fsm.VPCID, l listeners) {
+func (d *Dataplane) serveServices(ctx context.Context, group *supervise.Group, id fsm.VPCID, l listeners) {
 	group.Go(func() error { return d.cfg.Metadata.Serve(ctx, id, l.metadata) })
 	group.Go(func() error { return ntp.Serve(ctx, l.time, time.Now) })
 	for _, port := range l.api {

@@ -76,6 +76,7 @@ type steadyLink struct {
 
 func steady(link tun.Device) steadyLink {
 	s := steadyLink{link, make(chan tun.Event)}
+	// Unsupervised: it only passes values to WireGuard's device.
 	go func() { // until the link is closed
 		defer close(s.events)
 		for e := range link.Events() {
@@ -110,12 +111,14 @@ func (w *wire) serve(port uint16, log *slog.Logger) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("control socket of %s: %w", w.name, err), w.close())
 	}
+	// Unsupervised: it only passes values to WireGuard's device.
 	go func() {
 		for {
 			c, err := w.calls.Accept()
 			if err != nil {
 				return // closed
 			}
+			// Unsupervised: only root on this host can connect.
 			go w.device.IpcHandle(c)
 		}
 	}()

@@ -11,6 +11,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"golang.org/x/sys/unix"
 
+	"hive/internal/supervise"
 	"hive/net/vpc"
 )
 
@@ -42,6 +43,22 @@ func Listen() (*net.UDPConn, error) {
 func Serve(ctx context.Context, conn *net.UDPConn, leaseOn func(link int) (vpc.Lease, bool), log *slog.Logger) error {
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() }) // makes the read below return
 	defer stop()
+	handle := func(packet []byte, from *net.UDPAddr, link int) {
+		defer supervise.Recover(ctx, "dhcp")
+		l, ok := leaseOn(link)
+		req, err := dhcpv4.FromBytes(packet)
+		if !ok || err != nil {
+			log.Debug("not a DHCP message of a guest", "from", from, "link", link, "error", err)
+			return
+		}
+		resp, err := Answer(req, l)
+		if err == nil && resp != nil {
+			err = send(conn, resp, l, link)
+		}
+		if err != nil {
+			log.Warn("a DHCP message was not answered", "mac", req.ClientHWAddr, "error", err)
+		}
+	}
 	buf, oob := make([]byte, 4096), make([]byte, 256)
 	for {
 		n, oobn, _, from, err := conn.ReadMsgUDP(buf, oob)
@@ -51,20 +68,7 @@ func Serve(ctx context.Context, conn *net.UDPConn, leaseOn func(link int) (vpc.L
 		if err != nil {
 			return errors.Join(fmt.Errorf("dhcp: %w", err), conn.Close())
 		}
-		link := arrivedOn(oob[:oobn])
-		l, ok := leaseOn(link)
-		req, err := dhcpv4.FromBytes(buf[:n])
-		if !ok || err != nil {
-			log.Debug("not a DHCP message of a guest", "from", from, "link", link, "error", err)
-			continue
-		}
-		resp, err := Answer(req, l)
-		if err == nil && resp != nil {
-			err = send(conn, resp, l, link)
-		}
-		if err != nil {
-			log.Warn("a DHCP message was not answered", "mac", req.ClientHWAddr, "error", err)
-		}
+		handle(buf[:n], from, arrivedOn(oob[:oobn]))
 	}
 }
 

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"hive/internal/supervise"
 	"hive/internal/tick"
 	"hive/net/vpc"
 )
@@ -129,7 +129,7 @@ func (s *Server) port(link int) (vpc.SixPort, bool) {
 
 // Serve answers until ctx ends, and closes the sockets.
 func (s *Server) Serve(ctx context.Context) error {
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := supervise.WithContext(ctx)
 	stop := context.AfterFunc(ctx, func() { _ = s.Close() }) // makes the reads return
 	defer stop()
 	group.Go(func() error { return s.serveDHCP(ctx) })
@@ -148,17 +148,21 @@ func (s *Server) serveDHCP(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("dhcpv6: %w", err)
 		}
-		link := arrivedOn(oob[:oobn])
-		p, ok := s.port(link)
-		req, err := dhcpv6.MessageFromBytes(buf[:n])
-		if !ok || err != nil {
-			s.log.Debug("not a DHCPv6 message of a guest", "from", from, "link", link, "error", err)
-			continue
-		}
-		if resp := Answer(req, p, s.duid); resp != nil {
-			if _, _, err := s.dhcp.WriteMsgUDP(resp.ToBytes(), source(link), from); err != nil {
-				s.log.Warn("a DHCPv6 message was not answered", "mac", p.MAC, "error", err)
-			}
+		s.handleDHCP(ctx, buf[:n], from, arrivedOn(oob[:oobn]))
+	}
+}
+
+func (s *Server) handleDHCP(ctx context.Context, packet []byte, from *net.UDPAddr, link int) {
+	defer supervise.Recover(ctx, "dhcpv6")
+	p, ok := s.port(link)
+	req, err := dhcpv6.MessageFromBytes(packet)
+	if !ok || err != nil {
+		s.log.Debug("not a DHCPv6 message of a guest", "from", from, "link", link, "error", err)
+		return
+	}
+	if resp := Answer(req, p, s.duid); resp != nil {
+		if _, _, err := s.dhcp.WriteMsgUDP(resp.ToBytes(), source(link), from); err != nil {
+			s.log.Warn("a DHCPv6 message was not answered", "mac", p.MAC, "error", err)
 		}
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-	"golang.org/x/sync/errgroup"
 
+	"hive/internal/supervise"
 	"hive/net/vpc"
 )
 
@@ -64,6 +64,7 @@ type Server struct {
 func (s *Server) Serve(ctx context.Context, packets []net.PacketConn, streams []net.Listener) error {
 	slots := make(chan struct{}, maxForwards)
 	handler := dns.HandlerFunc(func(w dns.ResponseWriter, req *dns.Msg) {
+		defer supervise.Recover(ctx, "dns") // the library calls this in a goroutine of its own
 		network := w.LocalAddr().Network()
 		resp := extensionError(req)
 		if resp == nil {
@@ -78,7 +79,7 @@ func (s *Server) Serve(ctx context.Context, packets []net.PacketConn, streams []
 			s.Log.Debug("a DNS answer was not sent", "to", w.RemoteAddr(), "error", err)
 		}
 	})
-	var group errgroup.Group
+	group := supervise.NewGroup()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	run := func(server *dns.Server, close func() error) {

@@ -11,6 +11,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/order"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 	"hive/net/dataplane"
 )
@@ -124,12 +125,15 @@ func (w *Writer) sample(ctx context.Context, from, to time.Time) {
 			x = &interval{from: from, nics: map[fsm.InterfaceID]fsm.Interface{}, flows: map[dataplane.Flow]dataplane.Traffic{}}
 			w.open[l.ID] = x
 		}
-		x.add(l, nics, counted)
-		if last := time.Duration(l.Seconds) * time.Second; w.cfg.Every >= time.Minute && from.Truncate(last).Equal(to.Truncate(last)) {
-			continue // its interval goes on
-		}
-		x.close(w.cfg, l, to)
-		w.deliver(ctx, l, x)
+		log := supervise.Record("flow log", l.ID, l.Rev, fsm.FlowLogs.Revision(w.cfg.Control, l.ID))
+		supervise.Do(ctx, log, func() {
+			x.add(l, nics, counted)
+			if last := time.Duration(l.Seconds) * time.Second; w.cfg.Every >= time.Minute && from.Truncate(last).Equal(to.Truncate(last)) {
+				return // its interval goes on
+			}
+			x.close(w.cfg, l, to)
+			w.deliver(ctx, l, x)
+		})
 	}
 }
 

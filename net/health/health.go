@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"sync"
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -46,8 +46,8 @@ const lookEvery = time.Minute
 
 // Run examines targets until ctx ends.
 func (c *Checker) Run(ctx context.Context) error {
-	var work sync.WaitGroup
-	defer work.Wait()
+	work, ctx := supervise.Scope(ctx)
+	defer work.Stop()
 	running := map[target]context.CancelFunc{}
 	defer func() {
 		for _, stop := range running {
@@ -70,7 +70,8 @@ func (c *Checker) Run(ctx context.Context) error {
 			if running[t] == nil {
 				life, stop := context.WithCancel(ctx)
 				running[t] = stop
-				work.Go(func() { c.watch(life, t) })
+				watch := func(ctx context.Context) { c.watch(ctx, t) }
+				work.Go(func() { supervise.Loop(life, "elb-health-checks", watch) })
 			}
 		}
 		select {

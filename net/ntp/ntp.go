@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"hive/internal/supervise"
 )
 
 const (
@@ -37,9 +39,12 @@ func Serve(ctx context.Context, conn net.PacketConn, clock func() time.Time) err
 		if err != nil {
 			return errors.Join(fmt.Errorf("ntp: %w", err), conn.Close())
 		}
-		if reply := answer(buf[:n], came, clock); reply != nil {
-			_, _ = conn.WriteTo(reply, from) // a client whose answer is lost asks again
-		}
+		func() {
+			defer supervise.Recover(ctx, "ntp")
+			if reply := answer(buf[:n], came, clock); reply != nil {
+				_, _ = conn.WriteTo(reply, from) // a client whose answer is lost asks again
+			}
+		}()
 	}
 }
 

@@ -16,12 +16,17 @@ import (
 //
 // States share their parts: a caller must not change them.
 type Planner struct {
+	Isolate Isolator // may be nil
+
 	at       uint64 // index of the view that last was computed from; 0: none was
 	node     fsm.NodeID
 	underlay map[fsm.NodeID]Underlay
 	facts    facts
 	last     State
 }
+
+// Isolator runs the computation of one VPC's space, and reports whether it has completed.
+type Isolator func(x fsm.VPC, compute func()) bool
 
 // vpcTables have records of one VPC, or of two that are peers, which their index ByVPC names.
 var vpcTables = []fsm.AnyTable{
@@ -87,11 +92,12 @@ func (p *Planner) Wanted(v *fsm.View, node fsm.NodeID, underlay map[fsm.NodeID]U
 	if known && p.at != 0 && node == p.node && maps.Equal(underlay, p.underlay) {
 		e = effectOf(v, changes)
 	}
+	p.at = 0 // after a panic, nothing that was kept is used
 	switch {
 	case e.all:
 		p.facts = read(v, node, underlay, nil)
-		p.last = p.facts.wanted(node, underlay, nil)
-	case e.fresh || len(e.vpcs) > 0:
+		p.last = p.facts.wanted(node, underlay, nil, p.Isolate)
+	case e.fresh || len(e.vpcs) > 0 || len(p.last.Skipped) > 0:
 		p.again(v, e)
 	default:
 		p.judge(v, e.rules)
@@ -114,7 +120,7 @@ func (p *Planner) again(v *fsm.View, e effect) {
 		}
 		same[s.VPC] = s
 	}
-	p.last = p.facts.wanted(p.node, p.underlay, same)
+	p.last = p.facts.wanted(p.node, p.underlay, same, p.Isolate)
 }
 
 // judge puts the changed rules of security groups into the spaces. Nothing else depends on them.

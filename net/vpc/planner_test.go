@@ -240,3 +240,27 @@ func TestAPlannerAlwaysAgreesWithWanted(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlannerLeavesOutAnIsolatedVPCAndRetriesIt(t *testing.T) {
+	err := world(t, guests()).View(func(v *fsm.View) error {
+		want := vpc.Wanted(v, "n1", underlay)
+		broken := want.Spaces[0].VPC
+		p := vpc.Planner{Isolate: func(x fsm.VPC, compute func()) bool {
+			if x.ID != broken {
+				compute()
+			}
+			return x.ID != broken
+		}}
+		got := p.Wanted(v, "n1", underlay)
+		if !slices.Equal(got.Skipped, []fsm.VPCID{broken}) || len(got.Spaces) != len(want.Spaces)-1 {
+			t.Errorf("skipped %v, and planned %d of %d VPCs", got.Skipped, len(got.Spaces), len(want.Spaces))
+		}
+		if broken = ""; !reflect.DeepEqual(p.Wanted(v, "n1", underlay), want) {
+			t.Error("the released VPC is not planned")
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}

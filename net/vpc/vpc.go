@@ -31,6 +31,8 @@ type State struct {
 	Public []netip.Addr   // the Elastic IP addresses of all instances in the cluster
 	Pools  []netip.Prefix // of public IPv6 addresses
 	Links  []PoolLink     // ordered by pool
+
+	Skipped []fsm.VPCID // VPCs whose spaces Planner.Isolate has left out, in order
 }
 
 // Space is the namespace of one VPC on the node. Every list is sorted, so that equal states are equal values.
@@ -156,7 +158,7 @@ const (
 
 // Wanted returns the desired network of a node. It omits routes to instances on nodes that underlay does not have.
 func Wanted(v *fsm.View, node fsm.NodeID, underlay map[fsm.NodeID]Underlay) State {
-	return read(v, node, underlay, nil).wanted(node, underlay, nil)
+	return read(v, node, underlay, nil).wanted(node, underlay, nil, nil)
 }
 
 // facts holds the records that determine a node's network.
@@ -306,7 +308,7 @@ func readNetwork(v *fsm.View, x fsm.VPC, cidr netip.Prefix) *network {
 }
 
 // wanted computes the network of the node. Spaces in same are still as they should be.
-func (f facts) wanted(node fsm.NodeID, underlay map[fsm.NodeID]Underlay, same map[fsm.VPCID]Space) State {
+func (f facts) wanted(node fsm.NodeID, underlay map[fsm.NodeID]Underlay, same map[fsm.VPCID]Space, in Isolator) State {
 	s := State{Node: node, Public: f.allPublic(), Pools: f.pools, Links: f.links}
 	for id, x := range f.vpcs {
 		if space, ok := same[id]; ok {
@@ -314,9 +316,15 @@ func (f facts) wanted(node fsm.NodeID, underlay map[fsm.NodeID]Underlay, same ma
 			continue
 		}
 		if x.here(node) || (x.hasNAT() || x.hasGate()) && x.inUse() || slices.ContainsFunc(x.peerings, func(c peering) bool { return x.crosses(c.other, node) }) {
-			s.Spaces = append(s.Spaces, x.space(node, f, underlay))
+			compute := func() { s.Spaces = append(s.Spaces, x.space(node, f, underlay)) }
+			if in == nil {
+				compute()
+			} else if !in(x.vpc, compute) {
+				s.Skipped = append(s.Skipped, id)
+			}
 		}
 	}
+	slices.Sort(s.Skipped)
 	order.By(s.Spaces, func(a, b Space) int { return cmp.Compare(a.VPC, b.VPC) })
 	return s
 }

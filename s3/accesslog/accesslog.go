@@ -18,6 +18,7 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -159,12 +160,15 @@ func (w *Writer) follow(ctx context.Context) error {
 			if operation != Operation {
 				continue
 			}
-			target, err := w.cfg.Read(found)
-			if err != nil {
-				w.cfg.Log.ErrorContext(ctx, "a bucket's logging cannot be read", "bucket", bucket, "err", err)
-				continue
-			}
-			targets[string(bucket)] = target
+			current := fsm.BucketConfigs.Revision(w.cfg.Control, key)
+			supervise.Do(ctx, supervise.Record("access logging of bucket", bucket, found.Rev, current), func() {
+				target, err := w.cfg.Read(found)
+				if err != nil {
+					w.cfg.Log.ErrorContext(ctx, "a bucket's logging cannot be read", "bucket", bucket, "err", err)
+					return
+				}
+				targets[string(bucket)] = target
+			})
 		}
 		return nil
 	})
@@ -187,7 +191,8 @@ func (w *Writer) deliver(ctx context.Context, least int) {
 	}
 	w.mu.Unlock()
 	for p, lines := range ready {
-		if err := w.send(ctx, p, lines.Bytes()); err != nil {
+		err := supervise.Guard(ctx, "s3-access-logs", func() error { return w.send(ctx, p, lines.Bytes()) })
+		if err != nil {
 			retry := !errors.Is(err, ErrRefused)
 			w.cfg.Log.WarnContext(ctx, "an access log cannot be delivered", "bucket", p.source, "target", p.target.Bucket, "again", retry, "err", err)
 			if retry {

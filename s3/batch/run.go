@@ -7,11 +7,10 @@ import (
 	"io"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/supervise"
 	"hive/internal/tick"
 )
 
@@ -76,6 +75,9 @@ func (s *Service) round(ctx context.Context) (worked bool, err error) {
 	next := map[fsm.AccountID]fsm.BatchJob{}
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		for _, j := range fsm.BatchJobs.Scan(v, "") {
+			if supervise.Skips(ctx, s.resource(&j)) {
+				continue
+			}
 			if best, ok := next[j.Account]; s.urgency(&j) > 0 && (!ok || s.before(&j, &best)) {
 				next[j.Account] = j
 			}
@@ -85,17 +87,22 @@ func (s *Service) round(ctx context.Context) (worked bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	all, ctx := errgroup.WithContext(ctx)
+	all, ctx := supervise.WithContext(ctx)
 	all.SetLimit(atOnce)
 	for _, j := range next {
-		all.Go(func() error {
-			if err := s.step(ctx, j); err != nil {
+		all.Go(func() (err error) {
+			supervise.Do(ctx, s.resource(&j), func() { err = s.step(ctx, j) })
+			if err != nil {
 				return fmt.Errorf("job %s: %w", shown(j.ID), err)
 			}
 			return nil
 		})
 	}
 	return len(next) > 0, all.Wait()
+}
+
+func (s *Service) resource(j *fsm.BatchJob) supervise.Resource {
+	return supervise.Record("batch job", shown(j.ID), j.Rev, fsm.BatchJobs.Revision(s.cfg.Control, j.ID))
 }
 
 // urgency returns 0 for a job with nothing to do. Short steps come before those of jobs that are running.
@@ -352,7 +359,7 @@ func (s *Service) chunk(ctx context.Context, c *principal.Caller, o *order, task
 		todo = append(todo, t)
 	}
 	results := make([]result, len(todo))
-	all, ctx := errgroup.WithContext(ctx)
+	all, ctx := supervise.WithContext(ctx)
 	all.SetLimit(parallel)
 	for i, t := range todo {
 		all.Go(func() (err error) {

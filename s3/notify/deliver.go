@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 const (
@@ -54,7 +55,7 @@ func (n *Notifier) deliver(ctx context.Context, target fsm.NotificationTarget, m
 	}
 	ctx, d.giveUp = context.WithCancel(ctx)
 	defer d.giveUp()
-	var all sync.WaitGroup
+	var all supervise.WaitGroup
 	for _, lane := range spread(messages) {
 		all.Go(func() { d.run(ctx, lane) })
 	}
@@ -74,7 +75,7 @@ func (d *delivery) run(ctx context.Context, lane []int) {
 			d.note(context.Cause(ctx))
 			return
 		}
-		err := d.send(ctx, m)
+		err := supervise.Guard(ctx, worker, func() error { return d.send(ctx, m) })
 		d.note(err)
 		switch {
 		case err == nil:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 const (
@@ -17,8 +18,8 @@ const (
 func (n *Notifier) keepEmptying(ctx context.Context, g Group) {
 	var mu sync.Mutex // guards busy
 	busy := map[string]bool{}
-	var work sync.WaitGroup
-	defer work.Wait()
+	work, ctx := supervise.Scope(ctx)
+	defer work.Stop()
 	for ctx.Err() == nil {
 		changed := g.Changed(fsm.NotifyBacklogs)
 		names, err := waiting(g)

@@ -9,9 +9,8 @@ import (
 	"log/slog"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 // Operation sets the notifications of a bucket, and is the name of its configuration (see fsm.BucketConfig).
@@ -86,29 +85,34 @@ func New(cfg Config) *Notifier {
 // Run works for the index groups that this node leads until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
 	defer n.senders.close()
-	all, ctx := errgroup.WithContext(ctx)
+	all, ctx := supervise.WithContext(ctx)
 	for _, g := range n.cfg.Index {
 		all.Go(func() error { n.follow(ctx, g); return nil })
 	}
 	return all.Wait()
 }
 
+// worker is the name under which the supervisor reports panics.
+const worker = "s3-notifications"
+
 // follow works for a group whenever this node leads it.
 func (n *Notifier) follow(ctx context.Context, g Group) {
 	for ctx.Err() == nil {
 		changed := g.LeaderChanged()
 		term, end := context.WithCancel(ctx)
-		var work errgroup.Group
+		var work supervise.WaitGroup
 		if g.IsLeader() {
-			work.Go(func() error { (&reader{Notifier: n, group: g, warned: map[string]bool{}}).run(term); return nil })
-			work.Go(func() error { n.keepEmptying(term, g); return nil })
+			read := func(ctx context.Context) { (&reader{Notifier: n, group: g, warned: map[string]bool{}}).run(ctx) }
+			retry := func(ctx context.Context) { n.keepEmptying(ctx, g) }
+			work.Go(func() { supervise.Loop(term, worker, read) })
+			work.Go(func() { supervise.Loop(term, worker, retry) })
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
 		}
 		end()
-		_ = work.Wait() // its functions return no errors
+		work.Wait()
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 )
 
 const (
@@ -186,7 +187,7 @@ func (r *reader) rest(ctx context.Context) error {
 
 // handle sends the messages that buckets ask for, and returns those that have to wait.
 func (r *reader) handle(ctx context.Context, page []fsm.Noticed) (later []fsm.Postponed, why string, err error) {
-	work, err := r.asked(page)
+	work, err := r.asked(ctx, page)
 	if err != nil || len(work) == 0 {
 		return nil, "", err
 	}
@@ -204,7 +205,7 @@ func (r *reader) handle(ctx context.Context, page []fsm.Noticed) (later []fsm.Po
 	short, cancel := context.WithTimeoutCause(ctx, r.cfg.Timing.Page, errLate)
 	defer cancel()
 	var mu sync.Mutex // guards later and why
-	var all sync.WaitGroup
+	var all supervise.WaitGroup
 	for _, name := range slices.Sorted(maps.Keys(work)) {
 		all.Go(func() {
 			todo := work[name]
@@ -236,7 +237,7 @@ type errand struct {
 }
 
 // asked returns the messages that buckets ask for, by the name of their target.
-func (r *reader) asked(page []fsm.Noticed) (map[string]*errand, error) {
+func (r *reader) asked(ctx context.Context, page []fsm.Noticed) (map[string]*errand, error) {
 	out, rules := map[string]*errand{}, map[string][]Rule{}
 	return out, r.cfg.Control.View(func(v *fsm.View) error {
 		for i := range page {
@@ -247,11 +248,13 @@ func (r *reader) asked(page []fsm.Noticed) (map[string]*errand, error) {
 			}
 			known, ok := rules[name]
 			if !ok {
-				known = r.rulesOf(v, n.Account, fsm.BucketName(name))
+				known = r.rulesOf(ctx, v, n.Account, fsm.BucketName(name))
 				rules[name] = known
 			}
 			for j := range known {
-				if err := r.add(v, out, n, event, &known[j]); err != nil {
+				// A message that panics is dropped, because a retry would block the notifications of all buckets.
+				err := supervise.Guard(ctx, worker, func() error { return r.add(v, out, n, event, &known[j]) })
+				if _, panicked := errors.AsType[*supervise.Panic](err); err != nil && !panicked {
 					return err
 				}
 			}
@@ -261,12 +264,18 @@ func (r *reader) asked(page []fsm.Noticed) (map[string]*errand, error) {
 }
 
 // rulesOf returns the rules of a bucket that an account owns.
-func (r *reader) rulesOf(v *fsm.View, owner fsm.AccountID, name fsm.BucketName) []Rule {
-	config, ok := fsm.BucketConfigs.Get(v, fsm.NewBucketConfigKey(name, Operation, ""))
+func (r *reader) rulesOf(ctx context.Context, v *fsm.View, owner fsm.AccountID, name fsm.BucketName) []Rule {
+	key := fsm.NewBucketConfigKey(name, Operation, "")
+	config, ok := fsm.BucketConfigs.Get(v, key)
 	if !ok || config.Owner != owner { // the bucket was created again by another account
 		return nil
 	}
-	rules, err := r.cfg.Rules(config)
+	var rules []Rule
+	var err error
+	current := fsm.BucketConfigs.Revision(r.cfg.Control, key)
+	supervise.Do(ctx, supervise.Record("notifications of bucket", name, config.Rev, current), func() {
+		rules, err = r.cfg.Rules(config)
+	})
 	if err != nil {
 		r.cfg.Log.Error("notifications of a bucket cannot be read", "bucket", name, "err", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
 	"hive/s3"
 )
 
@@ -51,7 +52,7 @@ func (l *lane) run(ctx context.Context) {
 		} else if len(objects) == 0 && from == first {
 			return
 		}
-		done, down, left := l.copyAll(ctx, objects)
+		done, down, left := l.copyUnlessQuarantined(ctx, objects)
 		refused = refused || left
 		switch {
 		case done < len(objects):
@@ -123,12 +124,23 @@ func (l *lane) page(prefix, from fsm.ReplicaKey) (objects [][]fsm.ReplicaKey, ne
 	return objects, next, err
 }
 
+// copyUnlessQuarantined is copyAll. A quarantined lane waits as if its destination were down, so no copy is lost.
+func (l *lane) copyUnlessQuarantined(ctx context.Context, objects [][]fsm.ReplicaKey) (done int, down, left bool) {
+	r, err := l.Objects.ReplicationResource(l.bucket, l.to)
+	if err != nil {
+		l.trouble(err)
+	} else if supervise.Do(ctx, r, func() { done, down, left = l.copyAll(ctx, objects) }) {
+		return done, down, left
+	}
+	return 0, true, true
+}
+
 // copyAll copies objects until the destination is down, because the rest would fail too. It returns how many were tried, and whether
 // any copy is still due.
 func (l *lane) copyAll(ctx context.Context, objects [][]fsm.ReplicaKey) (done int, down, left bool) {
 	var next atomic.Int64
 	var stopped, remains atomic.Bool
-	var all sync.WaitGroup
+	var all supervise.WaitGroup
 	for range min(atOnce, len(objects)) {
 		all.Go(func() {
 			for !stopped.Load() && ctx.Err() == nil && l.Index[l.group].IsLeader() { // a new leader makes the rest

@@ -11,6 +11,7 @@ import (
 
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/supervise"
 	"hive/s3"
 )
 
@@ -54,10 +55,10 @@ func New(c Config) *Worker { return &Worker{Config: c, lanes: map[laneID]*lane{}
 
 // Run works until ctx ends.
 func (w *Worker) Run(ctx context.Context) error {
-	var all sync.WaitGroup
+	var all supervise.WaitGroup
 	for i := range w.Index {
-		all.Go(func() { w.follow(ctx, i) })
-		all.Go(func() { w.search(ctx, i) })
+		all.Go(func() { supervise.Loop(ctx, "s3-replication", func(ctx context.Context) { w.follow(ctx, i) }) })
+		all.Go(func() { supervise.Loop(ctx, "s3-resync", func(ctx context.Context) { w.search(ctx, i) }) })
 	}
 	all.Wait()
 	return nil
@@ -65,8 +66,8 @@ func (w *Worker) Run(ctx context.Context) error {
 
 // follow starts a lane for each pair of buckets with copies that are due, whenever this node leads the group.
 func (w *Worker) follow(ctx context.Context, i int) {
-	var lanes sync.WaitGroup
-	defer lanes.Wait()
+	lanes, ctx := supervise.Scope(ctx)
+	defer lanes.Stop()
 	g, ended := w.Index[i], make(chan struct{}, 1)
 	for ctx.Err() == nil {
 		led, changed := g.LeaderChanged(), g.Changed(fsm.DueReplicas)
@@ -76,7 +77,7 @@ func (w *Worker) follow(ctx context.Context, i int) {
 			for _, pair := range due {
 				if l := w.open(laneID{i, pair[0], pair[1]}); l != nil {
 					lanes.Go(func() {
-						l.run(ctx)
+						supervise.Loop(ctx, "s3-replication", l.run)
 						w.close(l)
 						select {
 						case ended <- struct{}{}: // something may have become due after its last look

@@ -143,6 +143,7 @@ func hold(pid int) (*Process, error) {
 	if err != nil {
 		return nil, errors.Join(err, p.fd.Close())
 	}
+	// Unsupervised: it only waits.
 	go p.watch()
 	return p, nil
 }

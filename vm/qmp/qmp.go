@@ -127,6 +127,7 @@ func (c *Conn) greet(ctx context.Context) error {
 	if !stop() {
 		return context.Cause(ctx)
 	}
+	// Unsupervised: it only decodes JSON and hands it on.
 	go c.read(lines)
 	if err := c.negotiate(ctx); err != nil {
 		_ = c.conn.Close() // ends the reader; err is the error to report
