@@ -23,31 +23,42 @@ import (
 	"hive/test/rig"
 )
 
-// The directories in testdata/released are what the first release (173bd45) left behind when all of its nodes were killed at once. fill.py
-// made their content. They are never written again: each later version has to open them.
+// The directories in testdata/released are what 0.1.0 (173bd45) and 0.2.0 (8814bf77) left behind when all nodes were
+// killed at once. The scripts there made their content. They are never written again: each later version has to open them.
 
 // released is the content of made.json: what the release has drawn.
 type released struct {
 	Alice                   []string // access key
 	Snapshot, Image, Volume string
+
+	// Since 0.2.0.
+	Versions   []string
+	Ciphertext []byte
+	Zone       string
 }
 
 const releasedKey, releasedSecret = "AKIARELEASED000000001", "released-secret-key-0123456789abcdefghij"
 
-func TestDirectoriesOfTheFirstReleaseOpenWhole(t *testing.T) {
+func unpackReleased(t *testing.T, name string) (dir string, made released) {
+	t.Helper()
+	dir = shortDir(t)
+	unpack(t, filepath.Join("testdata", "released", name+".tgz"), dir)
+	raw, err := os.ReadFile(filepath.Join(dir, "made.json"))
+	must(t, err)
+	must(t, json.Unmarshal(raw, &made))
+	return dir, made
+}
+
+func TestDirectoriesOfEachReleaseOpenWhole(t *testing.T) {
 	t.Parallel()
-	for name, nodes := range map[string]int{"one": 1, "three": 3} {
+	for name, at := range map[string]struct{ net, nodes int }{"one": {177, 1}, "three": {177, 3}, "three-0.2.0": {178, 3}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := shortDir(t)
-			unpack(t, filepath.Join("testdata", "released", name+".tgz"), dir)
-			var made released
-			raw, err := os.ReadFile(filepath.Join(dir, "made.json"))
-			must(t, err)
-			must(t, json.Unmarshal(raw, &made))
+			dir, made := unpackReleased(t, name)
+			nodes := at.nodes
 			var ips []string
 			for i := range nodes {
-				ips = append(ips, fmt.Sprintf("127.177.%d.%d", nodes, i+1))
+				ips = append(ips, fmt.Sprintf("127.%d.%d.%d", at.net, nodes, i+1))
 			}
 			c := rig.Made(rig.Options{Bin: program(t), Dir: dir, Nodes: nodes, IPs: ips}, releasedKey, releasedSecret)
 			t.Cleanup(func() { must(t, c.Kill()) })
@@ -113,6 +124,9 @@ func has(t *testing.T, url string, made released) {
 	_, err = users.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String("job")})
 	must(t, err)
 	hasBlocks(ctx, t, all, made)
+	if made.Versions != nil {
+		hasSecondRelease(t, all, made)
+	}
 }
 
 func hasBlocks(ctx context.Context, t *testing.T, all aws.Config, made released) {

@@ -41,7 +41,7 @@ const launchWithin = 90 * time.Second
 
 // place returns the arguments that init and join share.
 func (n *Node) place(command string) []string {
-	args := []string{command, "--region", Region, "--az", n.Zone, "--node", n.Name, "--hive-dir", n.Dir, "--bind", n.IP}
+	args := []string{command, "--region", n.Zone[:len(n.Zone)-1], "--az", n.Zone, "--node", n.Name, "--hive-dir", n.Dir, "--bind", n.IP}
 	if n.vxlan > 0 {
 		args = append(args, "--vxlan-port", strconv.Itoa(n.vxlan))
 	}

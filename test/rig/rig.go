@@ -26,16 +26,17 @@ const Region = "ap-southeast-2"
 
 // Options describes the cluster to form.
 type Options struct {
-	Bin   string // path of the program
-	Dir   string // existing directory for the nodes' directories and logs; must be short, because a unix socket's path has at most 107 bytes
-	Nodes int
-	Zones int                  // number of zones for the nodes; 0 means three
-	IPs   []string             // of the nodes; nil selects free addresses in 127.0.0.0/8
-	Wrap  func(i int) []string // the command that wraps node i (from 0), such as ip netns exec
-	Init  []string             // additional arguments of init
-	Env   func(i int) []string // additional environment variables of node i
-	Place func(i int) string   // directory of node i; nil means Dir/node<i+1>
-	Log   func(f string, a ...any)
+	Bin    string // path of the program
+	Dir    string // existing directory for the nodes' directories and logs; must be short, because a unix socket's path has at most 107 bytes
+	Nodes  int
+	Region string               // "" means Region
+	Zones  int                  // number of zones for the nodes; 0 means three
+	IPs    []string             // of the nodes; nil selects free addresses in 127.0.0.0/8
+	Wrap   func(i int) []string // the command that wraps node i (from 0), such as ip netns exec
+	Init   []string             // additional arguments of init
+	Env    func(i int) []string // additional environment variables of node i
+	Place  func(i int) string   // directory of node i; nil means Dir/node<i+1>
+	Log    func(f string, a ...any)
 }
 
 // Cluster is a formed cluster. Its methods are safe for concurrent use, unless two of them start or end the same
@@ -78,7 +79,7 @@ func Form(ctx context.Context, o Options) (*Cluster, error) {
 
 func (c *Cluster) newNode(i int) *Node {
 	n := &Node{Name: fmt.Sprintf("node%d", i+1), IP: c.opts.IPs[i], Bin: c.opts.Bin}
-	n.Zone = Region + string("abcdef"[i%cmp.Or(c.opts.Zones, 3)])
+	n.Zone = cmp.Or(c.opts.Region, Region) + string("abcdef"[i%cmp.Or(c.opts.Zones, 3)])
 	n.Dir = filepath.Join(c.opts.Dir, n.Name)
 	if c.opts.Place != nil {
 		n.Dir = c.opts.Place(i)
