@@ -174,6 +174,8 @@ var rooms = []room{
 		"a seam below the stores"},
 	{"hive/internal/quiet", "hive/internal/tick", "golang.org/x/sys/...",
 		"sockets and processors of any idle process"},
+	{"hive/internal/clock", "", "",
+		"computes the cluster time from readings that are handed in"},
 	{"hive/internal/cron", "", "",
 		"pure: the next moment of a recurrence"},
 	{"hive/internal/tick", "", "golang.org/x/sys/...",

@@ -46,8 +46,10 @@ type Config struct {
 	Targets Targets
 	Roles   Roles
 	Clock   func() time.Time
-	Rand    io.Reader // safe for concurrent use
-	Log     *slog.Logger
+	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
+	ExpiryClock func() time.Time
+	Rand        io.Reader // safe for concurrent use
+	Log         *slog.Logger
 }
 
 // Service answers the operations: one method for each.
@@ -58,6 +60,9 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
+	if cfg.ExpiryClock == nil {
+		cfg.ExpiryClock = cfg.Clock
+	}
 	return &Service{cfg, operation.NewSteps(cfg.Control, autoscalingapi.API().Service, refusal)}
 }
 

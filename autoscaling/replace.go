@@ -116,7 +116,7 @@ func (l *look) maintain() {
 // aged tells whether an instance has reached the maximum instance lifetime.
 func (l *look) aged(m *fsm.ScalingMember) bool {
 	age := time.Duration(aws.ToInt32(l.def.MaxInstanceLifetime)) * time.Second
-	return age != 0 && l.now.Sub(time.UnixMilli(m.Launched)) >= age
+	return age != 0 && l.cfg.ExpiryClock().Sub(time.UnixMilli(m.Launched)) >= age
 }
 
 // replace terminates the instances that are due, as far as the group can spare them. For the others it raises the capacity that the group wants, so

@@ -62,10 +62,10 @@ func (s *Service) lookAtAll(ctx context.Context, seen *checks) {
 	if err != nil {
 		return // the state is closed
 	}
-	if now := s.cfg.Clock(); now.Sub(seen.at) >= lookEvery/2 {
+	if now := s.cfg.Clock(); now.Sub(seen.at).Abs() >= lookEvery/2 {
 		seen.at, seen.failed = now, map[fsm.AccountID]map[fsm.InstanceID]time.Duration{}
 	}
-	judges := s.cfg.Clock().Sub(seen.judged) >= judgeEvery
+	judges := s.cfg.Clock().Sub(seen.judged).Abs() >= judgeEvery
 	if judges {
 		seen.judged = s.cfg.Clock()
 	}

@@ -187,10 +187,30 @@ func (s *Service) DescribeScheduledActions(ctx context.Context, c *principal.Cal
 	return &sdk.DescribeScheduledActionsOutput{NextToken: next, ScheduledUpdateGroupActions: out}, err
 }
 
+// reschedule repairs a recurring action that last ran under a clock that was ahead. It would otherwise pause until that date.
+func (l *look) reschedule(p *fsm.ScalingPart) error {
+	if p.Due <= l.now.Add(24*time.Hour).UnixMilli() {
+		return nil
+	}
+	x, err := read[types.ScheduledUpdateGroupActionRequest](p)
+	if err != nil {
+		return err
+	}
+	// The margin keeps a leader whose time is slightly behind from repeating the last run. schedule reports an error of due.
+	if next, err := due(&x, l.now.Add(time.Minute)); err == nil && !next.IsZero() && next.UnixMilli() < p.Due {
+		p.Due = next.UnixMilli()
+		fsm.ScalingParts.Save(l.d, p.Key(), *p)
+	}
+	return nil
+}
+
 // schedule carries out the scheduled actions that are due. One that was missed while no node led runs once, late.
 func (l *look) schedule() error {
 	for _, p := range partsOf(l.d.View(), &l.ScalingGroup, fsm.ScalingSchedule) {
-		if p.Due > l.now.UnixMilli() || l.Ending {
+		if err := l.reschedule(&p); err != nil {
+			return err
+		}
+		if p.Due > min(l.now.UnixMilli(), l.cfg.ExpiryClock().UnixMilli()) || l.Ending {
 			continue
 		}
 		x, err := read[types.ScheduledUpdateGroupActionRequest](&p)

@@ -63,3 +63,24 @@ func TestScheduledActionsResizeAGroup(t *testing.T) {
 	_, err = r.client.DeleteScheduledAction(ctx, &sdk.DeleteScheduledActionInput{AutoScalingGroupName: web, ScheduledActionName: aws.String("nightly")})
 	ec2test.WantCode(t, err, "ValidationError")
 }
+
+func TestARecurringActionSurvivesAWrongClock(t *testing.T) {
+	const day = 24 * time.Hour
+	r := newRig(t)
+	r.create("web", 0, 3, 0)
+	r.Pass(100 * day)
+	_, err := r.client.PutScheduledUpdateGroupAction(t.Context(), &sdk.PutScheduledUpdateGroupActionInput{
+		AutoScalingGroupName: aws.String("web"), ScheduledActionName: aws.String("nightly"),
+		Recurrence: aws.String("0 20 * * *"), DesiredCapacity: aws.Int32(1),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, step := range []time.Duration{-100 * day, day} {
+		r.Pass(step)
+		r.settle()
+		if got := len(r.group("web").Instances); got != want {
+			t.Errorf("after %v: %d instances, want %d", step, got, want)
+		}
+	}
+}

@@ -67,7 +67,7 @@ func (s *Service) lookAtAll(ctx context.Context, swept *time.Time) {
 		return // the state is closed
 	}
 	now := s.cfg.Clock()
-	sweeps := now.Sub(*swept) >= sweepEvery
+	sweeps := now.Sub(*swept).Abs() >= sweepEvery
 	if sweeps {
 		*swept = now
 	}
@@ -82,7 +82,7 @@ func (s *Service) lookAtAll(ctx context.Context, swept *time.Time) {
 			case run.Due != 0 && run.Due <= now.UnixMilli() && run.Retry <= now.UnixMilli():
 				supervise.Do(ctx, policy, func() { err = s.run(ctx, x.ID, i) })
 			case sweeps:
-				supervise.Do(ctx, policy, func() { err = s.sweep(ctx, &x, i) })
+				supervise.Do(ctx, policy, func() { err = errors.Join(s.sweep(ctx, &x, i), s.reschedule(ctx, &x, i)) })
 			}
 			if err != nil && ctx.Err() == nil {
 				s.cfg.Log.WarnContext(ctx, "a lifecycle policy cannot be carried out; it is tried again", "policy", x.ID, "account", x.Account, "err", err)

@@ -444,7 +444,7 @@ func (s *Service) forgotten(x fsm.CapacityReservation) bool {
 }
 
 func (s *Service) expired(x fsm.CapacityReservation) bool {
-	return x.State == fsm.ReservationActive && x.Ends != 0 && x.Ends <= s.Now()
+	return x.State == fsm.ReservationActive && x.Ends != 0 && x.Ends <= s.cfg.ExpiryClock().UnixMilli()
 }
 
 // astray is the index of free room on a node that can run nothing, or -1.

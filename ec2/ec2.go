@@ -132,8 +132,10 @@ type Config struct {
 	Leader   func() bool // whether this node leads the control group
 	Replicas int         // copies of a volume's log
 	Clock    func() time.Time
-	Rand     io.Reader
-	Log      *slog.Logger
+	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
+	ExpiryClock func() time.Time
+	Rand        io.Reader
+	Log         *slog.Logger
 
 	// Upgraded tells whether every node knows the records of this version; see base.Config.
 	Upgraded func() bool
@@ -155,6 +157,9 @@ type Service struct {
 
 // New is a Service.
 func New(cfg Config) *Service {
+	if cfg.ExpiryClock == nil {
+		cfg.ExpiryClock = cfg.Clock
+	}
 	core := base.New(base.Config{Region: cfg.Region, Control: cfg.Control, Clock: cfg.Clock, Rand: cfg.Rand, Log: cfg.Log, Upgraded: cfg.Upgraded, Trace: cfg.Trace})
 	cfg.Control = inTime{core.Control, cfg.Control}
 	if cfg.NodeLostAfter == 0 {

@@ -53,7 +53,7 @@ func (s *Service) leftOut(c *principal.Caller, x fsm.Image, in *sdk.DescribeImag
 // errProtected refuses to deregister a protected image. The images of a suspended account can be deregistered: only the operator, who
 // deletes the account, acts for it.
 func (s *Service) errProtected(v *fsm.View, x fsm.Image) error {
-	state := protection(x, s.Clock())
+	state := protection(x, s.cfg.ExpiryClock())
 	if owner, _ := fsm.AccountOf(v, x.Account); state == protectionOff || owner.Suspended {
 		return nil
 	}

@@ -159,6 +159,11 @@ func TestVolumesOfTerminatedInstancesAreRetainedUntilTheirTime(t *testing.T) {
 	r.Pass(23 * time.Hour)
 	_, err = r.try(&sdk.RestoreVolumeFromRecycleBinInput{VolumeId: &first}) // before the controller has looked
 	ec2test.WantCode(t, err, "InvalidVolume.NotFound")
+	r.service.cfg.ExpiryClock = func() time.Time { return r.Now().Add(-time.Hour) }
+	if r.ok(r.service.expireRecycled(r.ctx)); r.record(first).ID == "" {
+		t.Errorf("%s was deleted while the time was in doubt", first)
+	}
+	r.service.cfg.ExpiryClock = r.Now
 	r.ok(r.service.expireRecycled(r.ctx))
 	if r.record(first).ID != "" {
 		t.Errorf("%s is there after its retention", first)

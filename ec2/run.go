@@ -93,7 +93,7 @@ func (s *Service) settle(ctx context.Context, decide func(*fsm.View) []fsm.Comma
 // prunings forget terminated instances and old client tokens.
 func (s *Service) prunings(v *fsm.View) []fsm.Command {
 	var out []fsm.Command
-	forget := &fsm.ForgetInstances{Before: s.Clock().Add(-forgetAfter).UnixMilli()}
+	forget := &fsm.ForgetInstances{Before: s.cfg.ExpiryClock().Add(-forgetAfter).UnixMilli()}
 	for _, i := range fsm.Instances.By(v, fsm.ByState, fsm.InstanceTerminated) {
 		if i.Changed < forget.Before && len(forget.IDs) < pruneMost {
 			forget.IDs = append(forget.IDs, i.ID)
@@ -105,7 +105,7 @@ func (s *Service) prunings(v *fsm.View) []fsm.Command {
 	if old := s.ForgetGateways(v); old != nil {
 		out = append(out, old)
 	}
-	prune := &fsm.PruneClientTokens{Before: s.Clock().Add(-tokenLife).UnixMilli()}
+	prune := &fsm.PruneClientTokens{Before: s.cfg.ExpiryClock().Add(-tokenLife).UnixMilli()}
 	for key := range fsm.ClientTokensBefore(v, prune.Before) {
 		if len(prune.Keys) == pruneMost {
 			break

@@ -273,7 +273,7 @@ func (s *Service) DeleteSnapshot(ctx context.Context, c *principal.Caller, in *e
 		if err != nil {
 			return nil, err
 		}
-		if x.Locked(s.Now()) {
+		if x.Locked(s.cfg.ExpiryClock().UnixMilli()) {
 			return nil, base.Bad("OperationNotPermitted", "Snapshot %s is locked and cannot be deleted.", id)
 		}
 		cmd := &fsm.DeleteSnapshot{ID: x.ID, Account: x.Account, Recycle: s.recycleTime(v, c, id)}

@@ -80,10 +80,17 @@ func lockAsked(in *ec2.LockSnapshotInput, now int64) (*fsm.SnapshotLock, error) 
 	return lock, nil
 }
 
+// inCompliance reports whether a snapshot's lock can only be extended. While the clocks differ, neither reopens its
+// cooling-off period nor ends it.
+func (s *Service) inCompliance(x fsm.Snapshot) bool {
+	state := lockRow{x, s.Now()}.state()
+	return state == types.LockStateCompliance ||
+		state == types.LockStateExpired && x.Lock.Compliance && x.Locked(s.cfg.ExpiryClock().UnixMilli())
+}
+
 // relock returns an error unless a lock may take the place of the snapshot's present one.
-func relock(x fsm.Snapshot, lock *fsm.SnapshotLock) error {
-	before := lockRow{x, lock.Created}
-	if x.Lock == nil || before.state() != types.LockStateCompliance {
+func (s *Service) relock(x fsm.Snapshot, lock *fsm.SnapshotLock) error {
+	if x.Lock == nil || !s.inCompliance(x) {
 		return nil
 	}
 	after := x
@@ -108,7 +115,7 @@ func (s *Service) LockSnapshot(ctx context.Context, c *principal.Caller, in *ec2
 	}
 	var row lockRow
 	err = s.changeSnapshot(ctx, c, id, in.DryRun, func(_ *fsm.View, x *fsm.Snapshot) error {
-		if err := relock(*x, lock); err != nil {
+		if err := s.relock(*x, lock); err != nil {
 			return err
 		}
 		x.Lock = lock
@@ -136,7 +143,7 @@ func (s *Service) UnlockSnapshot(ctx context.Context, c *principal.Caller, in *e
 		if x.Lock == nil {
 			return base.Bad("IncorrectState", "Snapshot '%s' is not locked.", id)
 		}
-		if (lockRow{*x, s.Now()}).state() == types.LockStateCompliance {
+		if s.inCompliance(*x) {
 			return base.Bad("OperationNotPermitted", "Snapshot %s is locked in compliance mode: its lock can only be extended.", id)
 		}
 		x.Lock = nil

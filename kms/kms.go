@@ -29,8 +29,10 @@ type Config struct {
 	Control operation.Group // the control group
 	Keys    *keystore.Store
 	Clock   func() time.Time
-	Rand    io.Reader // safe for concurrent use
-	Log     *slog.Logger
+	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
+	ExpiryClock func() time.Time
+	Rand        io.Reader // safe for concurrent use
+	Log         *slog.Logger
 	// ReadPolicy parses and checks the policy of a key. Errors are *policy.MalformedError.
 	ReadPolicy func(v *fsm.View, text string) ([]fsm.Trusted, error)
 }
@@ -43,6 +45,9 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
+	if cfg.ExpiryClock == nil {
+		cfg.ExpiryClock = cfg.Clock
+	}
 	return &Service{cfg, operation.NewSteps(cfg.Control, kmsapi.API().Service, refusal)}
 }
 

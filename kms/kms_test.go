@@ -164,7 +164,8 @@ func TestADisabledOrDeletedKeyDoesNotEncrypt(t *testing.T) {
 
 	start := r.Now()
 	for _, after := range []time.Duration{6 * day, 8 * day} {
-		r.clock = func() time.Time { return start.Add(after) }
+		r.clock = func() time.Time { return start.Add(100 * day) } // a time that is in doubt deletes nothing
+		r.service.cfg.ExpiryClock = func() time.Time { return start.Add(after) }
 		if err := r.service.keepDates(ctx); err != nil {
 			t.Fatal(err)
 		}

@@ -134,7 +134,7 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 func (s *Service) keepDates(ctx context.Context) error {
-	now := s.cfg.Clock().UnixMilli()
+	now := s.cfg.ExpiryClock().UnixMilli()
 	isDue := func(x *fsm.CustomerKey) bool {
 		return x.Deletion != 0 && x.Deletion <= now || x.Deletion == 0 && !x.Disabled && x.Rotation != 0 && x.Rotation <= now
 	}

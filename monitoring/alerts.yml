@@ -166,6 +166,13 @@ groups:
         annotations:
           summary: "There is no recent backup"
           description: "Run `hive backup list` to see the last one, and `hive backup create` for the reason why none is made."
+      - alert: HiveClockWrong
+        expr: abs(hive_clock_skew_seconds) > 60 or hive_clock_expiry_held == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is skewed or has jumped"
+          description: "Run `hive status`, and check `date` and NTP on the node."
       - alert: HiveCertificateExpires
         expr: hive_certificate_expiry_seconds - time() < 30 * 86400
         labels: {severity: warning}

@@ -37,6 +37,8 @@ type Config struct {
 	Alive func(fsm.NodeID) bool
 	// Admit refuses log entries that some nodes could not read; nil admits all.
 	Admit func(entry []byte) error
+	// Clock gives log entries their time. The default is time.Now.
+	Clock func() time.Time
 	// Upgraded tells, without waiting, that no member will run an older version again. Only then does the group write formats that the first
 	// release cannot read. nil means never.
 	Upgraded  func() bool
@@ -73,6 +75,9 @@ type Snapshots struct {
 }
 
 func (c *Config) defaults() {
+	if c.Clock == nil {
+		c.Clock = time.Now
+	}
 	if c.Upgraded == nil {
 		c.Upgraded = func() bool { return false }
 	}

@@ -186,7 +186,9 @@ func (g *Group) start(ctx context.Context, conns *streams) (*live, error) {
 	err := g.store.contain(func() (err error) {
 		cache, err := raft.NewLogCache(4*maxBatch, g.store)
 		if err == nil {
-			l.raft, err = raft.NewRaft(g.cfg.raft(), g.applier, cache, g.store, g.snaps, l.trans)
+			logs := &stampingStore{LogCache: cache, clock: g.cfg.Clock}
+			l.raft, err = raft.NewRaft(g.cfg.raft(), g.applier, logs, g.store, g.snaps, l.trans)
+			logs.raft.Store(l.raft)
 		}
 		return err
 	})

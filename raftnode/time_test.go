@@ -1,6 +1,8 @@
 package raftnode
 
 import (
+	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,5 +24,28 @@ func TestTheLogKeepsTheTimeOfAnEntry(t *testing.T) {
 	var got raft.Log
 	if err := m.store.GetLog(1, &got); err != nil || !got.AppendedAt.Equal(at) {
 		t.Errorf("%v, want %v: %v", got.AppendedAt, at, err)
+	}
+}
+
+func TestEntriesHaveTheTimeOfTheLeadersClockOnAllNodes(t *testing.T) {
+	var clocks atomic.Int64
+	r := newRig(t, func(c *Config) {
+		at := time.Unix(999+clocks.Add(1), 0) // another one for each node
+		c.Clock = func() time.Time { return at }
+	})
+	nodes, ctx := r.form(3), testContext(t, time.Minute)
+	if err := nodes[0].Propose(ctx, set("a", 1)); err != nil {
+		t.Fatal(err)
+	}
+	index, times := nodes[0].Applied(), map[int64]bool{}
+	for _, m := range nodes {
+		var got raft.Log
+		if err := errors.Join(m.ReadIndex(ctx), m.store.GetLog(index, &got)); err != nil {
+			t.Fatal(err)
+		}
+		times[got.AppendedAt.Unix()] = true
+	}
+	if len(times) != 1 || !times[1000] && !times[1001] && !times[1002] {
+		t.Errorf("the entry has the times %v", times)
 	}
 }

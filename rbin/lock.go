@@ -19,7 +19,7 @@ func (s *Service) lockState(x *fsm.RetentionRule) types.LockState {
 		return ""
 	case x.Unlocks == 0:
 		return types.LockStateLocked
-	case s.cfg.Clock().UnixMilli() < x.Unlocks:
+	case s.cfg.ExpiryClock().UnixMilli() < x.Unlocks:
 		return types.LockStatePendingUnlock
 	}
 	return types.LockStateUnlocked

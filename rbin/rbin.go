@@ -22,7 +22,9 @@ type Config struct {
 	Region  string
 	Control operation.Group // the control group
 	Clock   func() time.Time
-	Rand    io.Reader // safe for concurrent use
+	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
+	ExpiryClock func() time.Time
+	Rand        io.Reader // safe for concurrent use
 }
 
 // Service answers the operations: one method for each.
@@ -33,6 +35,9 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
+	if cfg.ExpiryClock == nil {
+		cfg.ExpiryClock = cfg.Clock
+	}
 	return &Service{cfg, operation.NewSteps(cfg.Control, rbinapi.API().Service, refusal)}
 }
 

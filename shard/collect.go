@@ -120,7 +120,7 @@ func (s *Store) CollectOrphans(ctx context.Context) (int, error) {
 			return 0, fmt.Errorf("live blobs: %w", err)
 		}
 	}
-	young := s.cfg.Now().Add(-s.cfg.OrphanAfter)
+	young := s.cfg.ExpiryClock().Add(-s.cfg.OrphanAfter)
 	records := 0
 	for _, d := range s.local.served() {
 		records += d.usage().records

@@ -35,8 +35,10 @@ type Config struct {
 	// Upgraded tells that this node will not run the first release again, which cannot read segments of format 2. Nil means never.
 	Upgraded func() bool
 	Now      func() time.Time
-	Rand     io.Reader
-	Log      *slog.Logger
+	// ExpiryClock decides what has expired. It stays behind Now while that is in doubt. The default is Now.
+	ExpiryClock func() time.Time
+	Rand        io.Reader
+	Log         *slog.Logger
 
 	SegmentSize int64         // bytes of a segment file; 128 MiB by default, at most 2 GiB
 	Reserve     int64         // free bytes of the disk that no write may use; vfs.Reserve by default
@@ -66,6 +68,9 @@ type Index interface {
 func (c *Config) setDefaults() error {
 	if c.Node == "" || c.FS == nil || c.Dir == "" && len(c.Disks) == 0 || c.Control == nil || c.Peers == nil || c.Now == nil || c.Rand == nil || c.Log == nil {
 		return errors.New("shard: Config lacks a part that has no default")
+	}
+	if c.ExpiryClock == nil {
+		c.ExpiryClock = c.Now
 	}
 	if c.Upgraded == nil {
 		c.Upgraded = func() bool { return false }

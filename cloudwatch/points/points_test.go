@@ -116,7 +116,7 @@ func TestOldPointsBecomeCoarseAndThenDisappear(t *testing.T) {
 		{456 * day, "false"},
 	} {
 		w.now = began.Add(x.after)
-		if err := f.trim(); err != nil {
+		if err := f.trim(f.clock()); err != nil {
 			t.Fatal(err)
 		}
 		if got := w.read("a", began.Add(-time.Hour), 60); got != x.want {

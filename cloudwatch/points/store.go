@@ -35,7 +35,9 @@ type Config struct {
 	Members func() []fsm.NodeID   // all nodes of the cluster
 	Alive   func(fsm.NodeID) bool // whether gossip considers a node alive
 	Clock   func() time.Time
-	Log     *slog.Logger
+	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
+	ExpiryClock func() time.Time
+	Log         *slog.Logger
 }
 
 // Store has the points of all nodes. Each point lies on two of them.
@@ -60,8 +62,12 @@ func (s *Store) Run(ctx context.Context) error {
 		return err
 	}
 	s.file.Store(f)
+	expiry := s.ExpiryClock
+	if expiry == nil {
+		expiry = s.Clock
+	}
 	for ctx.Err() == nil {
-		if err := f.trim(); err != nil {
+		if err := f.trim(expiry()); err != nil {
 			s.Log.Warn("old points of metrics cannot be removed", "err", err)
 		}
 		select {

@@ -44,8 +44,7 @@ func (f *file) makeRoom() error {
 }
 
 // trim removes what is older than its tier keeps it, and forgets series without new points.
-func (f *file) trim() error {
-	now := f.clock()
+func (f *file) trim(now time.Time) error {
 	for level, t := range tiers {
 		for {
 			n, err := f.removeBefore(level, now.Add(-t.keep), trimAtOnce)

@@ -169,6 +169,7 @@ func runOnce(c *cli.Context, o node.Options, log logOptions) (err error) {
 	if o.Program, err = os.Executable(); err != nil {
 		return err
 	}
+	o.SystemClock = systemClock(o.Dir)
 	o.Ready = func() { o.Log.Info("ready", "pid", os.Getpid()) }
 	ctx, end := context.WithCancel(c.Context)
 	var dozing sync.WaitGroup

@@ -39,6 +39,10 @@ const (
 	TroubleSwitch    = "switch"      // instances cannot start, because Open vSwitch is to connect them and does not run
 	TroubleReplica   = "replication" // no copy of an object gets from a bucket to another; Cause has both and the reason
 
+	TroubleClockSkew = "clock-skew" // the node's system clock differs from the cluster time by Cause
+	TroubleClockJump = "clock-jump" // the cluster time jumped forward by Cause, and expiry waits for Count more seconds
+	TroubleCADates   = "ca-dates"   // the CA certificate has expired or is not valid yet
+
 	TroubleWritesWait  = "writes-wait"  // Volume's writes wait for free space on this node's disk
 	TroubleFlushesWait = "flushes-wait" // Volume's writes wait for a majority of its log replicas
 	TroubleCopyAway    = "copy-away"    // the replica of Volume's log on Copy does not keep up

@@ -17,6 +17,7 @@ const moreRoom = "Delete objects or volumes, or give the node another disk for o
 
 // nodes reports the problems that each node has reported.
 func (d *diagnosis) nodes() {
+	d.clocks()
 	d.bare()
 	for _, n := range d.Nodes {
 		if n.Error != "" {
@@ -24,6 +25,7 @@ func (d *diagnosis) nodes() {
 				fmt.Sprintf("Run `hive status` on it. An older version of hive cannot say it (%s has %s).", d.Node, d.Version))
 			continue
 		}
+		n.Troubles = slices.DeleteFunc(slices.Clone(n.Troubles), aboutClocks)
 		d.disk(n)
 		n.Troubles = slices.DeleteFunc(slices.Clone(n.Troubles), func(t admin.Trouble) bool { return t.Kind == admin.TroubleBare })
 		for len(n.Troubles) > 0 { // troubles of one kind are reported together

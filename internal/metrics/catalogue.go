@@ -11,6 +11,8 @@ var Catalogue = []Metric{
 	{"hive_nodes", Gauge, "health", "Members of the cluster as this node sees them: alive, suspect, dead or unknown."},
 	{"hive_certificate_expiry_seconds", Gauge, "", "When the node's certificate expires, in seconds since 1970. Nodes renew it after a third of its time."},
 
+	{"hive_clock_skew_seconds", Gauge, "", "How far the node's system clock is ahead of the cluster time."},
+	{"hive_clock_expiry_held", Gauge, "", "1 while expiry waits because the cluster time jumped forward."},
 	{"hive_backup_last_time_seconds", Gauge, "", "When the last complete backup was begun, in seconds since 1970; 0 if there is none. Without backups there are none of these four."},
 	{"hive_backup_last_bytes", Gauge, "", "Its size."},
 	{"hive_backup_interval_seconds", Gauge, "", "Time between backups by the plan; 0 if they are made on request only."},

@@ -51,14 +51,14 @@ func (g leased) ReadIndex(ctx context.Context) error {
 func (n *Node) newIdentity() *identity {
 	a := &identity{
 		users: iam.New(iam.Config{
-			Group: everywhere{hopeful{n.control}}, Sealer: n.box, Issuer: n.issuer, Services: n.descriptions(), Clock: time.Now, Rand: rand.Reader, Log: n.log,
+			Group: everywhere{hopeful{n.control}}, Sealer: n.box, Issuer: n.issuer, Services: n.descriptions(), Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		}),
-		keys:       access.NewKeys(leased{n.control}, n.box, time.Now),
-		authorizer: access.NewAuthorizer(leased{n.control}, n.box, time.Now),
-		uses:       access.NewUses(access.UsesConfig{Group: n.control, Region: n.cfg.Region, Clock: time.Now, Log: n.log}),
+		keys:       access.NewKeys(leased{n.control}, n.box, n.clock.Now),
+		authorizer: access.NewAuthorizer(leased{n.control}, n.box, n.clock.Now),
+		uses:       access.NewUses(access.UsesConfig{Group: n.control, Region: n.cfg.Region, Clock: n.clock.Now, Log: n.log}),
 	}
 	a.tokens = sts.New(sts.Config{
-		Group: n.control, Sealer: n.box, Authorizer: a.authorizer, MFA: a.users.VerifyMFA, Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Group: n.control, Sealer: n.box, Authorizer: a.authorizer, MFA: a.users.VerifyMFA, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 	})
 	return a
 }
@@ -69,7 +69,7 @@ func (n *Node) issuer() string { return cmp.Or(n.tuning.Load().Issuer, "https://
 // newTrail returns the audit trail, which records the calls of every service.
 func (n *Node) newTrail() *trail.Trail {
 	return trail.New(trail.Config{
-		Group: n.control, Node: n.cfg.Node, Region: n.cfg.Region, Leader: n.control.IsLeader, Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Group: n.control, Node: n.cfg.Node, Region: n.cfg.Region, Leader: n.runsSchedules, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		Services: n.descriptions(),
 		Kept: func() (age time.Duration, events int64) {
 			t := n.tuning.Load()

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
@@ -25,7 +24,7 @@ const logDelivery = "logging.s3.amazonaws.com"
 // accessLogs writes the access logs of buckets about the requests to this node.
 func (n *Node) accessLogs() *accesslog.Writer {
 	return accesslog.New(accesslog.Config{
-		Region: n.cfg.Region, Control: n.control, Read: s3.LogTarget, Deliver: n.deliverAccessLog, Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Region: n.cfg.Region, Control: n.control, Read: s3.LogTarget, Deliver: n.deliverAccessLog, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 	})
 }
 

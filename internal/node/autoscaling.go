@@ -22,7 +22,7 @@ import (
 func (n *Node) newScaling() *autoscaling.Service {
 	return autoscaling.New(autoscaling.Config{
 		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Compute: scalingCompute{n}, Types: scalingCompute{n}, Metrics: scalingMetrics{n.watch}, Targets: n.balancing,
-		Roles: n.who.users, Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Roles: n.who.users, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
 	})
 }
 

@@ -3,7 +3,6 @@ package node
 import (
 	"crypto/rand"
 	"errors"
-	"time"
 
 	"hive/elb"
 	"hive/fsm"
@@ -12,7 +11,7 @@ import (
 
 func (n *Node) newBalancing() *elb.Service {
 	return elb.New(elb.Config{
-		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Network: balancerNetwork{n}, Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Network: balancerNetwork{n}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 	})
 }
 

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"crypto/rand"
-	"time"
 
 	"hive/awsd/protocol"
 	"hive/awsd/s3api"
@@ -18,7 +17,7 @@ import (
 // batchJobs answers for the jobs of S3 Batch Operations, and runs them while this node leads the control group.
 func (n *Node) batchJobs(objects *s3.Service) *batch.Service {
 	return batch.New(batch.Config{
-		Region: n.cfg.Region, Control: n.control, API: s3controlapi.API().Service, Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Region: n.cfg.Region, Control: n.control, API: s3controlapi.API().Service, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		Assume: func(ctx context.Context, role, session string) (*principal.Caller, error) {
 			c, err := n.who.tokens.AsService(ctx, batch.Principal, role, session)
 			if c != nil {

@@ -19,7 +19,7 @@ func (n *Node) newSpeaker() *bgp.Speaker {
 	id := sha256.Sum256([]byte(n.cfg.Node))
 	return bgp.New(bgp.Config{
 		Peers: n.bgpPeers, Changed: func() <-chan struct{} { return n.control.Changed(fsm.BGPPeers) },
-		ID: netip.AddrFrom4([4]byte{1 + id[0]%223, id[1], id[2], id[3]}), Clock: time.Now, Log: n.log,
+		ID: netip.AddrFrom4([4]byte{1 + id[0]%223, id[1], id[2], id[3]}), Clock: n.clock.Now, Log: n.log,
 	})
 }
 

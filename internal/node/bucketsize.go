@@ -18,7 +18,7 @@ const sizeLook = time.Minute
 func (n *Node) measureBuckets(objects *s3.Service) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for done := (time.Time{}); ; {
-			if day := time.Now().UTC().Truncate(24 * time.Hour); day.After(done) && n.control.IsLeader() {
+			if day := n.clock.Now().UTC().Truncate(24 * time.Hour); day.After(done) && n.control.IsLeader() {
 				if err := n.sizeBuckets(ctx, objects, day); err == nil {
 					done = day
 				} else if ctx.Err() == nil {

@@ -13,6 +13,8 @@ import (
 	"hive/fsm"
 	"hive/internal/admin"
 	"hive/internal/cluster"
+	"hive/internal/peer"
+	"hive/internal/tick"
 )
 
 // certCheckEvery is the interval between checks of the certificate.
@@ -23,9 +25,9 @@ func (n *Node) trusted() []byte { return *n.ca.Load() }
 
 // trust has this node accept the certificates of these authorities.
 func (n *Node) trust(ca []byte) error {
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(ca) {
-		return errors.New("the cluster's record has no certificate of its CA")
+	roots, err := peer.Authorities(ca)
+	if err != nil {
+		return fmt.Errorf("the cluster's record: %w", err)
 	}
 	if err := n.dir.write(fileCA, ca, 0o644); err != nil {
 		return err
@@ -35,17 +37,23 @@ func (n *Node) trust(ca []byte) error {
 	return nil
 }
 
-// keepCertificate renews this node's certificate after a third of its lifetime, or when the node has a name or
-// address that it does not cover. The node holds the seal key, so it can use the CA's key.
+// keepCertificate renews this node's certificate after a third of its lifetime, when it is not valid yet because a
+// clock was wrong, or when the node has a name or address that it does not cover. The node holds the seal key, so it
+// can use the CA's key.
 func (n *Node) keepCertificate(ctx context.Context) error {
+	var checked time.Time
 	for {
-		wait := certCheckEvery
-		if err := n.renewCertificate(time.Now()); err != nil {
-			n.log.Warn("the certificate cannot be renewed", "err", err)
-			wait = retryEvery
+		// Looking at the dates costs nothing, so a corrected time takes effect within seconds.
+		now := n.clock.Now()
+		if time.Since(checked) > certCheckEvery || !certificateHolds(n.identity.Certificate().Leaf, nil, now) {
+			if err := n.renewCertificate(now); err != nil {
+				n.log.Warn("the certificate cannot be renewed", "err", err)
+			} else {
+				checked = time.Now()
+			}
 		}
 		select {
-		case <-time.After(wait):
+		case <-tick.After(retryEvery):
 		case <-ctx.Done():
 			return nil
 		}
@@ -73,6 +81,9 @@ func (n *Node) renewCertificate(now time.Time) error {
 		return err
 	}
 	since := time.Unix(have.rotations[fsm.KeyCertificates].Since, 0)
+	if since.Sub(now) > maxSkew {
+		since = time.Time{} // the rotation ran under a wrong clock: a certificate of its time would not be valid yet
+	}
 	authority, err := cluster.OpenAuthority(have.cluster, n.box)
 	if err != nil {
 		return err
@@ -142,7 +153,7 @@ func (d Dir) certificate(ca []byte) (tls.Certificate, error) {
 }
 
 func certificateHolds(cert *x509.Certificate, names []string, now time.Time) bool {
-	if cert.NotAfter.Sub(now) < cert.NotAfter.Sub(cert.NotBefore)*2/3 {
+	if now.Before(cert.NotBefore) || cert.NotAfter.Sub(now) < cert.NotAfter.Sub(cert.NotBefore)*2/3 {
 		return false
 	}
 	for _, name := range names {
@@ -167,6 +178,18 @@ func (n *Node) checkCertificate(roots *x509.CertPool) error {
 	return nil
 }
 
+// checkAuthorityDates returns an error if clients reject the CA's certificate because of its dates.
+func (n *Node) checkAuthorityDates() error {
+	ca, err := cluster.ParseCert(n.trusted())
+	switch now := n.clock.Now(); {
+	case err != nil:
+		return fmt.Errorf("unreadable: %w", err)
+	case n.clock.Steady() && (now.Before(ca.NotBefore) || now.After(ca.NotAfter)):
+		return fmt.Errorf("valid only from %s to %s", ca.NotBefore.Format(time.RFC3339), ca.NotAfter.Format(time.RFC3339))
+	}
+	return nil
+}
+
 // certificates rotates the certificates of the nodes, with their private keys. The old ones stay valid until they end, or until the CA rotates.
 type certificates struct {
 	noWork
@@ -178,7 +201,7 @@ func (certificates) Steps() []fsm.KeyStep { return []fsm.KeyStep{fsm.KeyUse} }
 func (certificates) Enter(*fsm.Draft, *fsm.Cluster, *fsm.KeyRotation) error { return nil }
 
 func (x certificates) Hold(context.Context, fsm.Cluster, fsm.KeyRotation) error {
-	return x.n.renewCertificate(time.Now())
+	return x.n.renewCertificate(x.n.clock.Now())
 }
 
 func (x certificates) Describe(_ fsm.Cluster, k *admin.Key) {
@@ -198,7 +221,7 @@ func (authorities) Steps() []fsm.KeyStep {
 func (x authorities) Enter(d *fsm.Draft, c *fsm.Cluster, r *fsm.KeyRotation) (err error) {
 	switch r.Step {
 	case fsm.KeyAccept:
-		r.Known, r.Other, err = cluster.NextAuthority(c.ID, time.Now(), x.n.box)
+		r.Known, r.Other, err = cluster.NextAuthority(c.ID, x.n.clock.Now(), x.n.box)
 	case fsm.KeyUse:
 		c.CA, c.CAKey, r.Known, r.Other = r.Known, r.Other, c.CA, c.CAKey
 		fsm.RevokeTokens(d)
@@ -209,7 +232,7 @@ func (x authorities) Enter(d *fsm.Draft, c *fsm.Cluster, r *fsm.KeyRotation) (er
 }
 
 func (x authorities) Hold(context.Context, fsm.Cluster, fsm.KeyRotation) error {
-	return x.n.renewCertificate(time.Now())
+	return x.n.renewCertificate(x.n.clock.Now())
 }
 
 func (authorities) Describe(c fsm.Cluster, k *admin.Key) {

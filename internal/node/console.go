@@ -55,12 +55,12 @@ func (n *Node) newConsole(front *awsd.Server) *console.Server {
 	sealer := forConsole{n.box}
 	return console.New(console.Config{
 		About: console.About{Region: n.cfg.Region, Node: string(n.cfg.Node), Version: Version, Endpoint: n.apiURL()},
-		Users: n.who.users, Keys: n.who.keys, Bearers: access.NewKeys(leased{n.control}, sealer, time.Now), Codec: session.New(sealer),
+		Users: n.who.users, Keys: n.who.keys, Bearers: access.NewKeys(leased{n.control}, sealer, n.clock.Now), Codec: session.New(sealer),
 		Root: n.rootCaller, SignedIn: n.trail.SignedIn,
 		Calls: front.Calls(console.CallerOf), Objects: front.ServeSession("s3", console.CallerOf),
 		Share: n.share, Events: n.eventsOf, Enter: n.enter, Trace: n.traceFor,
 		MayOperate: n.mayOperate, Operate: n.operateAs,
-		Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 	})
 }
 
@@ -189,7 +189,7 @@ func (n *Node) share(ctx context.Context, c *principal.Caller, in console.ShareR
 	if err != nil {
 		return out, err
 	}
-	now := time.Now()
+	now := n.clock.Now()
 	out.Expires = *keys.Expiration
 	query := url.Values{"X-Amz-Expires": {strconv.Itoa(int(out.Expires.Sub(now) / time.Second))}}
 	if in.Version != "" {

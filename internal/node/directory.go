@@ -2,7 +2,6 @@ package node
 
 import (
 	"crypto/rand"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -66,9 +65,9 @@ func (n *Node) loadIdentity() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", n.dir.path(fileCert), err)
 	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(ca) {
-		return fmt.Errorf("%s is damaged", n.dir.path(fileCA))
+	roots, err := peer.Authorities(ca)
+	if err != nil {
+		return fmt.Errorf("%s is damaged: %w", n.dir.path(fileCA), err)
 	}
 	n.identity = peer.NewIdentity(cfg.Node, chain, roots)
 	return n.checkCertificate(roots)

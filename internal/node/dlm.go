@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"time"
 
 	awsec2 "github.com/aws/aws-sdk-go-v2/service/ec2"
 
@@ -19,7 +18,7 @@ import (
 
 func (n *Node) newLifecycles() *dlm.Service {
 	return dlm.New(dlm.Config{
-		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Compute: lifecycleCompute{n}, Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.runsSchedules, Changed: n.control.Changed, Compute: lifecycleCompute{n}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		Assume: func(ctx context.Context, role, session string) (*principal.Caller, error) {
 			c, err := n.who.tokens.AsService(ctx, dlm.Principal, role, session)
 			if c != nil {

@@ -124,9 +124,9 @@ func (n *Node) descriptions() []*protocol.Service {
 
 func (n *Node) frontDoor(objects *s3.Service, compute *ec2.Service, direct *ec2.Direct, logs protocol.AccessLog, jobs *batch.Service) *awsd.Server {
 	who := n.who
-	names := route53.New(route53.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: time.Now, Rand: rand.Reader, Log: n.log})
-	params := ssm.New(ssm.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Sealer: n.box, Clock: time.Now, Rand: rand.Reader, Log: n.log})
-	bin := rbin.New(rbin.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: time.Now, Rand: rand.Reader})
+	names := route53.New(route53.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log})
+	params := ssm.New(ssm.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Sealer: n.box, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log})
+	bin := rbin.New(rbin.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader})
 	r := backends{objects, who.users, who.tokens, compute, direct, names, n.trail, params, n.kms, jobs, n.watch.service, n.scaling, n.lifecycles, n.balancing, bin}
 	services, needs := append(r.services(), n.opts.Services...), actions.New(n.cfg.Region, n.control.View)
 	for i := range services {
@@ -143,9 +143,9 @@ func (n *Node) frontDoor(objects *s3.Service, compute *ec2.Service, direct *ec2.
 	}
 	return awsd.New(awsd.Config{
 		Region: n.cfg.Region, Keys: who.keys, Authorizer: who.authorizer, Used: who.uses.Note,
-		Pages: n.box, Log: n.log, Drain: drainTime, Audit: n.trail.Begin, Limits: n.limits,
+		Pages: n.box, Clock: n.clock.Now, Log: n.log, Drain: drainTime, Audit: n.trail.Begin, Limits: n.limits,
 		Ready: n.ready, Metrics: http.HandlerFunc(n.serveMetrics), Answered: n.requests.Note, Traces: n.traces,
-		Issuers: &idtoken.Issuers{Group: leased{n.control}, Clock: time.Now, Log: n.log},
+		Issuers: &idtoken.Issuers{Group: leased{n.control}, Clock: n.clock.Now, Log: n.log},
 		Domains: []string{
 			"s3.localhost", "s3." + n.cfg.Advertise, "s3." + n.cfg.Name, "s3." + n.cfg.Name + ".local", "s3." + vpc.APIDomain, vpc.APIDomain,
 		},

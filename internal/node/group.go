@@ -79,7 +79,7 @@ func (n *Node) groupConfig(id fsm.GroupID, class fsm.Class, boot string) raftnod
 		Dial: func(ctx context.Context, node fsm.NodeID, id fsm.GroupID) (net.Conn, error) {
 			return n.port.Dial(ctx, node, protoRaft(id))
 		},
-		HTTP: n.port.Client(), Alive: n.alive, Admit: n.admitEntry, Upgraded: n.knownUpgraded, Log: n.log,
+		HTTP: n.port.Client(), Alive: n.alive, Admit: n.admitEntry, Clock: n.clock.Now, Upgraded: n.knownUpgraded, Log: n.log,
 	}
 }
 

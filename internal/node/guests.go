@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"hive/awsd"
 	"hive/ebs"
@@ -140,7 +139,7 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 	}
 	agent, err := vm.New(vm.Config{
 		Node: n.cfg.Node, Dir: n.dir.path("vm"), RunDir: n.cfg.runDir(n.dir), Control: n.control,
-		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: agents{n}, Wrap: wrap, GPUs: n.guests.gpus, Clock: time.Now, Log: n.log,
+		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: agents{n}, Wrap: wrap, GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("instances: %w", err)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"hive/ebs"
 	"hive/fsm"
@@ -27,6 +26,7 @@ func (n *Node) ownHealth() admin.NodeHealth {
 		}
 		out.Troubles = shardTroubles(h)
 	}
+	out.Troubles = append(out.Troubles, n.clockTroubles()...)
 	for _, g := range n.groups {
 		if err := g.Trouble(); err != nil {
 			add(admin.Trouble{Kind: admin.TroubleRaft, Group: g.id, Cause: err.Error()})
@@ -45,13 +45,13 @@ func (n *Node) ownHealth() admin.NodeHealth {
 	}
 	out.BGP = n.bgpSessions()
 	for _, s := range out.BGP {
-		if !s.Up && time.Since(s.Since) > bgpPatience {
+		if !s.Up && n.clock.Now().Sub(s.Since) > bgpPatience {
 			add(admin.Trouble{Kind: admin.TroubleBGP, Since: s.Since, Cause: s.Address + ": " + s.Problem})
 		}
 	}
 	if w := n.replicas.Load(); w != nil {
 		for _, t := range w.Troubles() {
-			if time.Since(t.Since) > replicaPatience {
+			if n.clock.Now().Sub(t.Since) > replicaPatience {
 				add(admin.Trouble{Kind: admin.TroubleReplica, Since: t.Since, Cause: string(t.Bucket) + " to " + string(t.To) + ": " + t.Cause})
 			}
 		}

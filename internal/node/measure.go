@@ -19,14 +19,14 @@ const measureEvery = time.Minute
 
 // measure gives CloudWatch the metrics of this node's instances until ctx ends.
 func (n *Node) measure(ctx context.Context) error {
-	before, began := n.readings(), time.Now()
+	before, began := n.readings(), n.clock.Now()
 	for {
 		select {
 		case <-tick.After(measureEvery):
 		case <-ctx.Done():
 			return nil
 		}
-		now, at := n.readings(), time.Now()
+		now, at := n.readings(), n.clock.Now()
 		all := n.checks(at)
 		for id, r := range now {
 			all = append(all, cloudwatch.Measured(before[id], r, began, at.Sub(began))...)

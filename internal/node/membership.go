@@ -50,6 +50,7 @@ func (n *Node) runMembership(ctx context.Context) error {
 		restartable("recovery", func(ctx context.Context) error { return n.afterReplay(ctx, n.endRecovery) }),
 		failStop(n.followEra),
 		restartable("traces", n.traces.Run),
+		restartable("clock", n.keepClock),
 		restartable("discovery", func(ctx context.Context) error { return discover.Announce(ctx, self, n.log) }),
 	}
 	for _, g := range n.groups {

@@ -76,6 +76,7 @@ func (n *Node) page(now time.Time) *metrics.Page {
 	p.Set("hive_start_time_seconds", float64(n.began.UnixMilli())/1000)
 	p.Flag("hive_ready", n.ready() == nil && len(n.serving.list()) > 0)
 	p.Set("hive_certificate_expiry_seconds", float64(n.identity.Certificate().Leaf.NotAfter.Unix()))
+	n.tellClock(p)
 	n.tellMembers(p)
 	n.tellBackup(p)
 	n.requests.Tell(p)

@@ -28,7 +28,7 @@ import (
 func (n *Node) openNetwork(compute *ec2.Service, front *awsd.Server, announce func([]netip.Prefix)) (*dataplane.Dataplane, error) {
 	metadata, err := imds.New(imds.Config{
 		Source: imds.Records{Control: n.control}, Keys: n.metadataKeys, Signer: n.signer, KeySigner: n.keySigner, ZoneID: compute.ZoneID,
-		Credentials: roleCredentials(n.who.tokens), Clock: time.Now, Log: n.log,
+		Credentials: roleCredentials(n.who.tokens), Clock: n.clock.Now, Log: n.log,
 	})
 	if err != nil {
 		return nil, err
@@ -36,6 +36,7 @@ func (n *Node) openNetwork(compute *ec2.Service, front *awsd.Server, announce fu
 	return dataplane.New(dataplane.Config{
 		Node: n.cfg.Node, Tag: n.cfg.hostTag(), Control: n.control, Underlay: n.underlay,
 		Metadata: metadata, API: guestAPI{n, front}, Resolvers: dns.System("/etc/resolv.conf"), Log: n.log,
+		Clock:       n.clock.Now,
 		Announce:    announce,
 		Reachable:   func() []netip.Prefix { return n.tuning.Load().Reachable },
 		Encryption:  &dataplane.Encryption{Secret: n.sealSecret, On: func() bool { return n.tuning.Load().Encrypted }, Ready: n.tellEncrypts},

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"hive/fsm"
 	"hive/internal/admin"
@@ -28,7 +27,7 @@ func (n *Node) newOperators() *operator.Service {
 		Nodes: peers{n}, Self: self{n}, Blobs: blobs{n}, Trail: n.trail, Providers: n.who.users, Keys: n.keys, Tenants: n.tenants, Events: n.events.credentials, Dial: n.connect, Move: n.moveInstance,
 		Trace: n.trace, TestTarget: n.notify.test, Replication: replication{n}, VolumeLogs: n.logCare,
 		Backups: backups{n}, Recovery: recovery{n}, KeyRing: keyRing{n},
-		Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 	})
 }
 

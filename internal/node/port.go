@@ -17,6 +17,7 @@ func (n *Node) listen() error {
 	var err error
 	n.port, err = peer.Listen(net.JoinHostPort(n.cfg.Bind, ClusterPort), peer.Config{
 		Identity: n.identity, Admit: n.admit, Resolve: n.resolve, Public: []string{cluster.JoinPath}, Log: n.log, Around: trace.Transport,
+		ExpiryClock: n.clock.Expiry,
 	})
 	if err != nil {
 		return err

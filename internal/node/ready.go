@@ -96,14 +96,14 @@ func (n *Node) followLeaders(ctx context.Context) error {
 	return together(parts...)(ctx)
 }
 
-// ready returns an error while a group lacks a leader, because this node then cannot answer requests.
+// ready returns an error while a group lacks a leader or the system clock is wrong.
 func (n *Node) ready() error {
 	for _, g := range n.groups {
 		if err := g.hope.check(time.Now()); err != nil {
 			return fmt.Errorf("group %s: %w", g.id, err)
 		}
 	}
-	return nil
+	return n.checkSkew()
 }
 
 // hopeful is a group for services that answer requests. Its calls fail once the group has lacked a leader for

@@ -46,7 +46,7 @@ func (n *Node) replication(objects *s3.Service, front *awsd.Server) *replicate.W
 	for _, g := range n.index {
 		index = append(index, g)
 	}
-	w := replicate.New(replicate.Config{Objects: objects, Index: index, Caller: r.caller, Open: r.open, Clock: time.Now, Log: n.log,
+	w := replicate.New(replicate.Config{Objects: objects, Index: index, Caller: r.caller, Open: r.open, Clock: n.clock.Now, Log: n.log,
 		Rate: func() int64 { return n.tuning.Load().ReplicationRate << 20 }})
 	n.replicas.Store(w)
 	return w
@@ -85,7 +85,7 @@ func (r *replicator) caller(ctx context.Context, o *s3.Original) (*principal.Cal
 	r.mu.Lock()
 	c := r.callers[role]
 	r.mu.Unlock()
-	if c == nil || time.Until(c.Session.Expires) < time.Hour/2 {
+	if c == nil || c.Session.Expires.Sub(r.clock.Now()) < time.Hour/2 {
 		var err error
 		if c, err = r.who.tokens.AsService(ctx, s3Service, role, "s3-replication"); err != nil {
 			return nil, notAllowed(err, "AssumeRoleNotPermitted", "S3 cannot assume the role "+role+": it must exist, and its trust policy must allow sts:AssumeRole to the service "+s3Service)
@@ -125,7 +125,7 @@ func (r *replicator) open(o *s3.Original, c *principal.Caller) (*replicate.Clien
 	case err != nil:
 		return nil, err
 	case here:
-		return &replicate.Client{HTTP: replicate.Here{Handler: r.here, Caller: c}, Endpoint: "http://localhost", Bucket: string(to), Region: r.cfg.Region, Clock: time.Now, Here: true}, nil
+		return &replicate.Client{HTTP: replicate.Here{Handler: r.here, Caller: c}, Endpoint: "http://localhost", Bucket: string(to), Region: r.cfg.Region, Clock: r.clock.Now, Here: true}, nil
 	case target.Rev == 0:
 		return nil, &replicate.Denial{Reason: "DstBucketNotFound", Advice: "the destination " + string(to) + " is neither a bucket of this cluster nor a target of `hive replication-target list`"}
 	}
@@ -161,6 +161,6 @@ func (n *Node) dialTarget(t fsm.ReplicationTarget) (*replicate.Client, error) {
 	}
 	return &replicate.Client{
 		HTTP: transport, Endpoint: t.Endpoint, Bucket: cmp.Or(string(t.Name), string(t.Bucket)), Region: t.Region,
-		Keys: aws.Credentials{AccessKeyID: t.AccessKey, SecretAccessKey: string(secret)}, Clock: time.Now,
+		Keys: aws.Credentials{AccessKeyID: t.AccessKey, SecretAccessKey: string(secret)}, Clock: n.clock.Now,
 	}, nil
 }

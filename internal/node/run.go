@@ -19,6 +19,7 @@ import (
 	"hive/gossip"
 	"hive/iam/access"
 	"hive/iam/trail"
+	"hive/internal/clock"
 	"hive/internal/cluster"
 	"hive/internal/keystore"
 	"hive/internal/metrics"
@@ -47,6 +48,8 @@ type Options struct {
 
 	// Services are served in addition to Hive's own. Tests use them.
 	Services []awsd.Service
+	// SystemClock replaces time.Now as the host's clock. Tests use it.
+	SystemClock func() time.Time
 }
 
 // Run is the daemon. It returns after ctx has ended and everything is closed, or when the node cannot continue.
@@ -87,16 +90,16 @@ func Run(ctx context.Context, opts Options) error {
 
 // open prepares everything that the stages run. Each step depends on the steps before it.
 func (n *Node) open(ctx context.Context) error {
-	for _, step := range []func() error{n.lock, n.loadIdentity, n.listen, n.beginEra, n.openGroups, func() error { return n.openGossip(ctx) }} {
+	for _, step := range []func() error{n.lock, n.openClock, n.loadIdentity, n.listen, n.beginEra, n.openGroups, func() error { return n.openGossip(ctx) }} {
 		if err := step(); err != nil {
 			return err
 		}
 	}
 	// These depend on the control group only.
-	n.registry = &cluster.Registry{Group: n.control, Sealer: n.box, Clock: time.Now}
-	n.keys = keystore.New(keystore.Config{Group: n.control, Sealer: n.box, Clock: time.Now, Rand: rand.Reader})
+	n.registry = &cluster.Registry{Group: n.control, Sealer: n.box, Clock: n.clock.Now}
+	n.keys = keystore.New(keystore.Config{Group: n.control, Sealer: n.box, Clock: n.clock.Now, Rand: rand.Reader})
 	n.kms = kms.New(kms.Config{
-		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Keys: n.keys, Clock: time.Now, Rand: rand.Reader, Log: n.log, ReadPolicy: access.ReadKeyPolicy,
+		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Keys: n.keys, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log, ReadPolicy: access.ReadKeyPolicy,
 	})
 	n.traces = trace.NewRecorder(string(n.cfg.Node), Version, n.log)
 	n.tuning.Store(&cluster.Tuning{})
@@ -138,6 +141,7 @@ type Node struct {
 
 	// The directory.
 	unlock   func() error
+	clock    *clock.Clock
 	cfg      Config
 	box      *seal.Box
 	ca       atomic.Pointer[[]byte] // see trusted
@@ -161,7 +165,6 @@ type Node struct {
 	tuning     atomic.Pointer[cluster.Tuning]
 	traces     *trace.Recorder
 	heldKeys   heldKeys
-	common     commonClock
 	disks      disks
 	logs       logHosts
 	leaving    evacuation

@@ -234,14 +234,14 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 		groups, index = append(groups, indexGroup{g}), append(index, hopeful{g})
 	}
 	s3cfg := s3.Config{
-		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Index: index, Clock: time.Now, Rand: rand.Reader, Log: n.log,
-		MayList: n.mayList(), MaySee: n.maySee(), Agreed: n.commonTime, Keys: n.keys,
+		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Index: index, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+		MayList: n.mayList(), MaySee: n.maySee(), Agreed: n.expiryTime, Keys: n.keys,
 		PublicBuckets: func() bool { return n.tuning.Load().PublicBuckets },
 	}
 	var service *s3.Service
 	store, err := shard.Open(ctx, shard.Config{
 		Node: n.cfg.Node, FS: vfs.Metered(vfs.OS{}, &n.meters.objects), Dir: n.dir.path(shardDir), Disks: n.diskSpecs(), Control: n.control, Index: groups,
-		Peers: shard.NewHTTPPeers(n.port.Client()), Alive: n.keepsShards, Upgraded: n.knownUpgraded, Now: time.Now, Rand: rand.Reader, Log: n.log,
+		Peers: shard.NewHTTPPeers(n.port.Client()), Alive: n.keepsShards, Upgraded: n.knownUpgraded, Now: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
 		Live: n.live(func(ctx context.Context, yield func(fsm.BlobRef) bool) error { return service.Live(ctx, yield) }),
 	})
 	if err != nil {

@@ -34,7 +34,7 @@ func (n *Node) keySigner() (imds.KeySigner, error) {
 	if err != nil {
 		return imds.KeySigner{}, err
 	}
-	return n.sshSigner.under(authority, n.cfg.Region, time.Now())
+	return n.sshSigner.under(authority, n.cfg.Region, n.clock.Now())
 }
 
 func (s *sshSigner) under(authority *cluster.Authority, region string, now time.Time) (imds.KeySigner, error) {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"time"
 
 	"hive/ebs"
 	"hive/fsm"
@@ -31,7 +30,7 @@ func (n *Node) openVolumes(store *shard.Store) (*ebs.Manager, error) {
 	m, err := ebs.New(ebs.Config{
 		Node: n.cfg.Node, Dir: n.dir.path("ebs"), RunDir: n.cfg.runDir(n.dir), FS: vfs.Metered(vfs.OS{}, &n.meters.volumes), Control: n.control, Index: index,
 		Blobs: chunks{store}, Client: n.port.Client(), Dial: n.port.Dial, Alive: n.alive, Held: n.lease.held, Leader: n.control.IsLeader,
-		User: user, Keys: n.keys, Clock: time.Now, Log: n.log,
+		User: user, Keys: n.keys, Clock: n.clock.Now, Log: n.log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("volumes: %w", err)

@@ -131,11 +131,7 @@ func (p *Port) clientTLS(node fsm.NodeID, protos []string) *tls.Config {
 }
 
 func (p *Port) verifyServer(state tls.ConnectionState, node fsm.NodeID) error {
-	opts := x509.VerifyOptions{Roots: p.cfg.Identity.Roots(), Intermediates: x509.NewCertPool()}
-	for _, c := range state.PeerCertificates[1:] {
-		opts.Intermediates.AddCert(c)
-	}
-	if _, err := state.PeerCertificates[0].Verify(opts); err != nil {
+	if err := p.verify(state.PeerCertificates[0], x509.ExtKeyUsageServerAuth); err != nil {
 		return err
 	}
 	if got := state.PeerCertificates[0].Subject.CommonName; got != string(node) {

@@ -70,6 +70,8 @@ type Config struct {
 	Resolve func(fsm.NodeID) (string, bool)
 	// Public are path prefixes of the HTTP API that need no client certificate.
 	Public []string
+	// ExpiryClock decides whether a certificate has expired. The default is time.Now.
+	ExpiryClock func() time.Time
 	// Around returns what the client of the HTTP API sends its requests through. It is optional.
 	Around func(http.RoundTripper) http.RoundTripper
 	Log    *slog.Logger
@@ -241,8 +243,13 @@ func (p *Port) serverTLS() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		NextProtos: protos,
-		ClientAuth: tls.VerifyClientCertIfGiven,
-		ClientCAs:  p.cfg.Identity.Roots(),
+		ClientAuth: tls.RequestClientCert,
+		VerifyConnection: func(state tls.ConnectionState) error {
+			if len(state.PeerCertificates) == 0 {
+				return nil // a joiner has none yet
+			}
+			return p.verify(state.PeerCertificates[0], x509.ExtKeyUsageClientAuth)
+		},
 		// Tickets would let a removed node's old session in without a look at its certificate.
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
@@ -252,8 +259,9 @@ func (p *Port) serverTLS() *tls.Config {
 	}
 }
 
+// peerOf returns the node at the other end. The handshake fails unless a certificate is absent or verified.
 func peerOf(state tls.ConnectionState) (fsm.NodeID, bool) {
-	if len(state.VerifiedChains) == 0 {
+	if len(state.PeerCertificates) == 0 {
 		return "", false
 	}
 	return fsm.NodeID(state.PeerCertificates[0].Subject.CommonName), true

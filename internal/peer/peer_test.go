@@ -23,7 +23,8 @@ import (
 // net of nodes under one authority.
 type network struct {
 	ca    *cluster.Authority
-	mu    sync.Mutex // guards addrs
+	skew  time.Duration // of the clock that issues certificates
+	mu    sync.Mutex    // guards addrs
 	addrs map[fsm.NodeID]string
 }
 
@@ -50,7 +51,7 @@ func (n *network) identity(t *testing.T, node fsm.NodeID, under *cluster.Authori
 	if err != nil {
 		t.Fatal(err)
 	}
-	pem, err := under.Issue(node, pub, cluster.CertNames(node), time.Now())
+	pem, err := under.Issue(node, pub, cluster.CertNames(node), time.Now().Add(n.skew))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -50,6 +50,8 @@ type Node struct {
 	Dir     string
 	Admin   *admin.Client
 
+	skew atomic.Int64 // see SetClock
+
 	mu     sync.Mutex // guards the fields below
 	cancel context.CancelFunc
 	done   chan error
@@ -171,7 +173,7 @@ func (n *Node) Start() {
 	done := n.done
 	go func() {
 		for {
-			err := node.Run(ctx, node.Options{Dir: n.Dir, Log: log, Services: n.cluster.services})
+			err := node.Run(ctx, node.Options{Dir: n.Dir, Log: log, Services: n.cluster.services, SystemClock: n.now})
 			if !errors.Is(err, node.ErrAgain) {
 				done <- err
 				return
@@ -179,6 +181,16 @@ func (n *Node) Start() {
 		}
 	}()
 	n.cluster.t.Cleanup(n.Stop)
+}
+
+// SetClock sets the node's system clock ahead of the true time.
+func (n *Node) SetClock(ahead time.Duration) { n.skew.Store(int64(ahead)) }
+
+func (n *Node) now() time.Time {
+	if skew := time.Duration(n.skew.Load()); skew != 0 {
+		return time.Now().Round(0).Add(skew) // Add would move the monotonic reading too
+	}
+	return time.Now()
 }
 
 // Stop ends the node as a signal would, and waits for it.

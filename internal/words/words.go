@@ -4,6 +4,7 @@ package words
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Plural returns a number with its noun: "1 node", "2 nodes".
@@ -24,6 +25,15 @@ func Listed[T ~string](items []T) string {
 		s[i] = string(it)
 	}
 	return strings.Join(s, ",")
+}
+
+// Duration formats a duration in whole seconds, and from two days on in whole days.
+func Duration(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d >= 2*day {
+		return Plural(int(d.Round(day)/day), "day")
+	}
+	return d.Round(time.Second).String()
 }
 
 // Size formats a number of bytes.

@@ -66,6 +66,7 @@ type Config struct {
 	Patience   time.Duration                      // after which the gateways of a lost node move; 0 means 10 s
 	Encryption *Encryption                        // nil: tunnels are never encrypted
 
+	Clock       func() time.Time // what guests get by NTP; nil means time.Now
 	OpenVSwitch OpenVSwitch
 	Log         *slog.Logger
 }
@@ -102,6 +103,9 @@ type Dataplane struct {
 
 // New returns a data plane whose tunnels reach the other nodes through the calling thread's network namespace.
 func New(cfg Config) (*Dataplane, error) {
+	if cfg.Clock == nil {
+		cfg.Clock = time.Now
+	}
 	if ok := regexp.MustCompile(`^[0-9a-f]{8}$`).MatchString(cfg.Tag); !ok {
 		return nil, fmt.Errorf("%w: tag %q is not 8 hex digits", ErrConfig, cfg.Tag)
 	}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
@@ -174,7 +173,7 @@ func (d *Dataplane) startServers(s *space) error {
 // serveServices has the metadata service, the time service and the AWS API answer on their sockets.
 func (d *Dataplane) serveServices(ctx context.Context, group *supervise.Group, id fsm.VPCID, l listeners) {
 	group.Go(func() error { return d.cfg.Metadata.Serve(ctx, id, l.metadata) })
-	group.Go(func() error { return ntp.Serve(ctx, l.time, time.Now) })
+	group.Go(func() error { return ntp.Serve(ctx, l.time, d.cfg.Clock) })
 	for _, port := range l.api {
 		group.Go(func() error { return d.cfg.API.Serve(ctx, id, port) })
 	}

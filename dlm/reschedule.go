@@ -1,0 +1,28 @@
+package dlm
+
+import (
+	"context"
+	"time"
+
+	"hive/fsm"
+)
+
+// reschedule repairs a schedule that last ran under a clock that was ahead. It would otherwise pause until that date.
+func (s *Service) reschedule(ctx context.Context, x *fsm.SnapshotPolicy, at int) error {
+	details, err := detailsOf(x)
+	if err != nil {
+		return err
+	}
+	rule, now := schedules(details)[at].CreateRule, s.cfg.Clock()
+	// The margin keeps a leader whose time is slightly behind from repeating the last run.
+	if latest := due(rule, now.Add(time.Hour)); latest == 0 || x.Runs[at].Due <= latest {
+		return nil
+	}
+	return s.change(ctx, func(d *fsm.Draft) error {
+		if current, ok := fsm.SnapshotPolicies.Read(d, x.ID); ok && current.Rev == x.Rev {
+			current.Runs[at] = fsm.PolicyRun{Due: due(rule, now)}
+			fsm.SnapshotPolicies.Save(d, x.ID, current)
+		}
+		return nil
+	})
+}
