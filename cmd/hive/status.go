@@ -32,7 +32,8 @@ Examples:
 
 type statusAnswer struct {
 	admin.Status
-	Problems []diagnosis.Problem `json:"problems"`
+	Problems     []diagnosis.Problem     `json:"problems"`
+	SinglePoints []diagnosis.SinglePoint `json:"single_points_of_failure,omitzero"`
 }
 
 func runStatus(c *cli.Context, o statusOptions) error {
@@ -43,7 +44,7 @@ func runStatus(c *cli.Context, o statusOptions) error {
 	if err := ask(c, o.dir, "GET", "/v1/status?nodes=all", nil, &s); err != nil {
 		return err
 	}
-	a := statusAnswer{s, diagnosis.Of(s, time.Now())}
+	a := statusAnswer{s, diagnosis.Of(s, time.Now()), diagnosis.SinglePoints(s)}
 	return outputOf(c).answer(a, func(w io.Writer) { showStatus(w, a) })
 }
 
@@ -71,6 +72,7 @@ func showStatus(w io.Writer, a statusAnswer) {
 		words.Plural(r.Owed, "shard"), words.Plural(r.Unsafe, "blob"), words.Plural(r.Rotten, "shard"), words.Plural(r.Garbage, "blob"))
 	showDisks(w, a.Nodes)
 	showGuests(w, a.Guests)
+	showTolerance(w, a)
 	if len(a.Problems) == 0 {
 		fmt.Fprintln(w, "\nNothing is wrong.")
 		return
@@ -82,6 +84,24 @@ func showStatus(w io.Writer, a statusAnswer) {
 			fmt.Fprintf(w, "  %s\n", p.Costs)
 		}
 		fmt.Fprintf(w, "  %s\n", p.Do)
+	}
+}
+
+// showTolerance prints which failures of one node the cluster survives.
+func showTolerance(w io.Writer, a statusAnswer) {
+	switch {
+	case a.SinglePoints == nil:
+	case len(a.Members) == 1:
+		fmt.Fprintln(w, "Fault tolerance: none, the cluster has one node")
+	case len(a.SinglePoints) > 0:
+		fmt.Fprintln(w, "Fault tolerance: limited")
+		for _, p := range a.SinglePoints {
+			fmt.Fprintf(w, "  %s\n", p)
+		}
+	case len(a.Problems) > 0:
+		fmt.Fprintln(w, "Fault tolerance: any one node, once the problems below are resolved")
+	default:
+		fmt.Fprintln(w, "Fault tolerance: the cluster survives the failure of any one node")
 	}
 }
 

@@ -90,4 +90,8 @@ type Places struct {
 
 	// Growth is the profile for which the cluster has enough nodes by now, such as RS(2,1); "" if that is the present one.
 	Growth string `json:"growth,omitempty"`
+
+	// The failure of any one of these nodes stops reads or writes of some blobs.
+	NeededForReads  []fsm.NodeID `json:"needed_for_reads,omitempty"`
+	NeededForWrites []fsm.NodeID `json:"needed_for_writes,omitempty"`
 }

@@ -38,6 +38,7 @@ func Of(s admin.Status, now time.Time) []Problem {
 	d.members()
 	d.versions()
 	d.places()
+	d.tolerance()
 	d.repair()
 	d.volumeLogs()
 	d.nodes()

@@ -116,6 +116,7 @@ func (b blobs) Places() *admin.Places {
 	}
 	out := &admin.Places{Each: table.NodesNeeded()}
 	out.All, out.Vacant, out.Filling = table.Places()
+	out.NeededForReads, out.NeededForWrites = table.Indispensable()
 	if err := b.n.control.View(func(v *fsm.View) error { out.Growth = growthOf(table, v); return nil }); err != nil {
 		return nil // the state is closed
 	}
