@@ -296,7 +296,8 @@ func (w *sweep) versions(v *fsm.View) (more bool) {
 		}
 		n++
 		line := x.ObjectLine
-		if key, _, _ := strings.Cut(name, "\x00"); key != w.key {
+		// A version of the same key is the latest if the newer ones were deleted since the previous page.
+		if key, _, _ := strings.Cut(name, "\x00"); key != w.key || x.latest {
 			w.endKey()
 			w.key, w.newer = key, 0
 			if line.Marker {

@@ -270,3 +270,30 @@ func TestAPassReadsOnlyWhatRulesCanBeAbout(t *testing.T) {
 		t.Error("a rule without a prefix is about everything")
 	}
 }
+
+func TestAVersionThatBecomesCurrentBetweenPagesDoesNotExpire(t *testing.T) {
+	r := newRig(t, 1)
+	r.bucket("bucket")
+	for i := range lifecyclePage - 1 {
+		r.put("bucket", fmt.Sprint("a", i), "")
+	}
+	r.versioning("bucket", types.BucketVersioningStatusEnabled)
+	r.put("bucket", "k", "restored")
+	marker := *r.remove("bucket", "k", "").VersionId // the last entry of the first page
+	expiration := &types.NoncurrentVersionExpiration{NoncurrentDays: aws.Int32(1)}
+	r.mustRule("bucket", types.LifecycleRule{NoncurrentVersionExpiration: expiration})
+	r.clock.forward(3 * oneDay)
+	pages := 0
+	beforePage := func() bool {
+		if pages++; pages == 2 {
+			r.remove("bucket", "k", marker)
+		}
+		return true
+	}
+	if _, err := r.sweepAll(t.Context(), sweeping{group: r.cfg.Index[0], day: fullDay, leads: beforePage}, round{}); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.readVersion("bucket", "k", ""); got != "restored" {
+		t.Errorf("the undeleted object is %s", got)
+	}
+}

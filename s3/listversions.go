@@ -76,10 +76,25 @@ func (s *Service) ListObjectVersions(ctx context.Context, c *principal.Caller, i
 		name, _, _ := strings.Cut(last.name, "\x00")
 		out.NextKeyMarker = encode(&name)
 		if !last.common {
-			out.NextVersionIdMarker = aws.String(last.item.Shown())
+			out.NextVersionIdMarker = aws.String(last.item.marker())
 		}
 	}
 	return out, nil
+}
+
+// oldestMarker is the version-id marker of an object that is older than its bucket's versioning. It is the id of time 0.
+const oldestMarker = "vvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvv"
+
+// marker returns the version-id marker that continues a listing after this version, even if it is deleted meanwhile.
+// "null" does not say where among the others a version was, so it is only used for a key that has no others.
+func (l *listedVersion) marker() string {
+	switch {
+	case l.Version != "":
+		return string(l.Version)
+	case l.latest:
+		return fsm.NullVersion
+	}
+	return oldestMarker
 }
 
 // afterVersion returns the first name after the markers of a request. The name of a version is its key, a zero byte and
@@ -99,14 +114,18 @@ func (s *Service) afterVersion(ctx context.Context, q listQuery, key, version st
 		return "", invalidArgument.says("Invalid version id specified", "ArgumentName", "version-id-marker", "ArgumentValue", version)
 	}
 	id, exact := fsm.NewObjectID(q.bucket, key), fsm.VersionID(version)
-	if version == fsm.NullVersion {
+	switch version {
+	case oldestMarker:
+		exact = ""
+	case fsm.NullVersion:
+		var exists bool
 		err := s.read(ctx, q.scope, s.group(id), func(v *fsm.View) error {
-			o, _, _ := fsm.FindVersion(v, id, version)
-			exact = o.Version // if it was removed, the page begins after the key
+			o, _, ok := fsm.FindVersion(v, id, version)
+			exact, exists = o.Version, ok
 			return nil
 		})
-		if err != nil {
-			return "", err
+		if err != nil || !exists {
+			return key, err // its position is unknown: repeat the key's versions rather than skip some
 		}
 	}
 	return nameOfVersion(fsm.NewVersionKey(id, exact)) + "\x00", nil
@@ -122,7 +141,8 @@ func versionsIn(bucket fsm.BucketName) rows[listedVersion] {
 	return func(v *fsm.View, from string) iter.Seq2[string, listedVersion] {
 		return func(yield func(string, listedVersion) bool) {
 			key, rest, _ := strings.Cut(from, "\x00")
-			if rest == "" {
+			id := fsm.NewObjectID(bucket, key)
+			if rest == "" || nameOfVersion(fsm.NewVersionKey(id, fsm.NewestVersion(v, id))) >= from {
 				key = "" // the page begins with the newest version of a key
 			}
 			emit := func(name string, line fsm.ObjectLine) bool {

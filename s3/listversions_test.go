@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
@@ -65,5 +66,58 @@ func TestVersionsAreListedBehindTheirMarkers(t *testing.T) {
 		bad.Bucket = str("bucket")
 		_, err := r.ListObjectVersions(ctx, alice, bad)
 		wantCode(t, err, "InvalidArgument")
+	}
+}
+
+func TestAListingContinuesAfterADeletedNullVersion(t *testing.T) {
+	const on, off = types.BucketVersioningStatusEnabled, types.BucketVersioningStatusSuspended
+	for name, c := range map[string]struct {
+		history   []types.BucketVersioningStatus // while each version is written
+		deleteAll bool                           // otherwise only the null version
+		ownMarker bool                           // the client takes the marker from the last entry
+	}{
+		"between others":  {history: []types.BucketVersioningStatus{on, on, off, on}},
+		"the newest":      {history: []types.BucketVersioningStatus{on, on, off}},
+		"the oldest":      {history: []types.BucketVersioningStatus{"", on, on}},
+		"with all others": {history: []types.BucketVersioningStatus{on, off, on}, deleteAll: true},
+		"own markers":     {history: []types.BucketVersioningStatus{on, off, on}, deleteAll: true, ownMarker: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 2)
+			r.bucket("bucket")
+			var want, got []string
+			for _, status := range c.history {
+				if status != "" {
+					r.versioning("bucket", status)
+				}
+				want = slices.Insert(want, 0, cmp.Or(r.putVersion("bucket", "k", "x"), "null"))
+			}
+			r.put("bucket", "last", "x")
+			in, kept := &sdk.ListObjectVersionsInput{Bucket: str("bucket"), MaxKeys: aws.Int32(1)}, false
+			for range len(want) + 1 {
+				page, err := r.ListObjectVersions(t.Context(), alice, in)
+				if err != nil {
+					t.Fatal(err)
+				}
+				v := page.Versions[0]
+				if *v.Key == "last" {
+					break
+				}
+				if got = append(got, *v.VersionId); *v.IsLatest == kept {
+					t.Errorf("%s: IsLatest is %v", *v.VersionId, *v.IsLatest)
+				}
+				if c.deleteAll || *v.VersionId == "null" {
+					r.remove("bucket", "k", *v.VersionId)
+				} else {
+					kept = true
+				}
+				if in.KeyMarker, in.VersionIdMarker = page.NextKeyMarker, page.NextVersionIdMarker; c.ownMarker {
+					in.VersionIdMarker = v.VersionId
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("listed %q, want %q", got, want)
+			}
+		})
 	}
 }
