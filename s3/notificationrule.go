@@ -176,7 +176,8 @@ func (d *destination) overlaps(o *destination) error {
 			return a == b || notify.Covers(string(a), string(b)) || notify.Covers(string(b), string(a))
 		})
 	})
-	p, q, x, y := d.filtered("prefix"), o.filtered("prefix"), d.filtered("suffix"), o.filtered("suffix")
+	p, q := notify.Unescape(d.filtered("prefix")), notify.Unescape(o.filtered("prefix"))
+	x, y := notify.Unescape(d.filtered("suffix")), notify.Unescape(o.filtered("suffix"))
 	switch {
 	case !shared || !strings.HasPrefix(p, q) && !strings.HasPrefix(q, p) || !strings.HasSuffix(x, y) && !strings.HasSuffix(y, x):
 		return nil

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"net/url"
 	"strings"
 
 	"hive/fsm"
@@ -12,12 +13,27 @@ type Rule struct {
 	Target         string // name of the notification target
 	MinIO          bool   // the target is named as in MinIO, so its messages have MinIO's additions
 	Events         []string
-	Prefix, Suffix string // of the keys
+	Prefix, Suffix string // of the keys, as configured
+}
+
+// Unescape decodes the value of a filter rule, which S3 takes form-encoded like the keys in its messages.
+// A value with an invalid escape, such as "100%", is literal.
+func Unescape(value string) string {
+	if plain, err := url.QueryUnescape(value); err == nil {
+		return plain
+	}
+	return value
+}
+
+// matches reports whether a key has a prefix or suffix. The literal value matches too, because stored rules such as
+// "c++/" rely on it. MinIO's rules are only literal.
+func (r *Rule) matches(has func(key, part string) bool, key, value string) bool {
+	return has(key, value) || !r.MinIO && has(key, Unescape(value))
 }
 
 // Wants reports whether the rule asks for an event ("s3:ObjectCreated:Put") about a key.
 func (r *Rule) Wants(event, key string) bool {
-	if !strings.HasPrefix(key, r.Prefix) || !strings.HasSuffix(key, r.Suffix) {
+	if !r.matches(strings.HasPrefix, key, r.Prefix) || !r.matches(strings.HasSuffix, key, r.Suffix) {
 		return false
 	}
 	for _, asked := range r.Events {
