@@ -218,6 +218,8 @@ var rooms = []room{
 		"starts whole nodes for tests, as the program does"},
 	{"hive/internal/uefivars", "", "",
 		"formats of UEFI variables, for the command, the service and the agent alike"},
+	{"hive/internal/textfile", "", "golang.org/x/text/...",
+		"encodings of the files that users hand in: a leaf that everybody may use"},
 	{"hive/internal/gpt", "", "",
 		"a look at a disk's first sectors, for the command and the service alike"},
 	{"hive/internal/awscall", "", "github.com/aws/aws-sdk-go-v2/aws/...",
@@ -246,7 +248,7 @@ var rooms = []room{
 }
 
 // leaves may be imported without a mention in a row.
-var leaves = []string{"hive/internal/order", "hive/internal/supervise"}
+var leaves = []string{"hive/internal/order", "hive/internal/supervise", "hive/internal/textfile"}
 
 // foreignInTests are modules that only tests may import, anywhere.
 var foreignInTests = []string{

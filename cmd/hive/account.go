@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/textfile"
 	"hive/internal/words"
 )
 
@@ -331,7 +331,7 @@ Examples:
 			if err := arguments(c, 1, 1); err != nil {
 				return err
 			}
-			raw, err := os.ReadFile(file)
+			raw, err := textfile.Read(file)
 			if err != nil {
 				return err
 			}

@@ -18,6 +18,7 @@ import (
 	"hive/fsm"
 	"hive/internal/admin"
 	"hive/internal/backup"
+	"hive/internal/textfile"
 )
 
 // placeFlags say where backups are.
@@ -57,14 +58,14 @@ func (p *placeFlags) place() (*admin.BackupPlace, error) {
 	out := &admin.BackupPlace{Endpoint: cmp.Or(p.endpoint, "https://s3."+region+".amazonaws.com"), Region: region, AccessKey: p.accessKey}
 	out.Bucket, out.Prefix, _ = strings.Cut(rest, "/")
 	if out.SecretKey = os.Getenv("AWS_SECRET_ACCESS_KEY"); p.secretFile != "" {
-		raw, err := os.ReadFile(p.secretFile)
+		raw, err := textfile.Read(p.secretFile)
 		if err != nil {
 			return nil, err
 		}
 		out.SecretKey = strings.TrimSpace(string(raw))
 	}
 	if p.ca != "" {
-		raw, err := os.ReadFile(p.ca)
+		raw, err := textfile.Read(p.ca)
 		if err != nil {
 			return nil, err
 		}

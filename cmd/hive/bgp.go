@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/admin"
+	"hive/internal/textfile"
 )
 
 const bgpPath = "/v1/network/bgp"
@@ -49,7 +49,7 @@ Examples:
 			}
 			in.Address, in.ASN, in.OwnASN = c.Args().First(), uint32(asn), uint32(own)
 			if passwordFile != "" {
-				raw, err := os.ReadFile(passwordFile)
+				raw, err := textfile.Read(passwordFile)
 				if err != nil {
 					return err
 				}

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/textfile"
 )
 
 const targetPath = "/v1/notification-targets"
@@ -54,7 +54,7 @@ Examples:
 				in.Kind, in.URL = fsm.TargetNATS, natsURL
 			}
 			if tokenFile != "" {
-				raw, err := os.ReadFile(tokenFile)
+				raw, err := textfile.Read(tokenFile)
 				if err != nil {
 					return err
 				}

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
 	"hive/internal/admin"
+	"hive/internal/textfile"
 )
 
 const targetsPath = "/v1/replication/targets"
@@ -59,7 +59,7 @@ Examples:
 				if file == "" {
 					continue
 				}
-				raw, err := os.ReadFile(file)
+				raw, err := textfile.Read(file)
 				if err != nil {
 					return err
 				}

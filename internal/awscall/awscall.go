@@ -22,7 +22,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -30,6 +29,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"hive/internal/textfile"
 )
 
 // Config describes the endpoint and the credentials. Either Socket is set, or Endpoint, Region and the keys are.
@@ -82,7 +83,7 @@ func New(cfg Config, clock func() time.Time) (*Client, error) {
 		return nil, fmt.Errorf("the endpoint %q is no http or https URL", cfg.Endpoint)
 	}
 	if cfg.CAFile != "" {
-		pem, err := os.ReadFile(cfg.CAFile)
+		pem, err := textfile.Read(cfg.CAFile)
 		if err != nil {
 			return nil, fmt.Errorf("CA bundle: %w", err)
 		}

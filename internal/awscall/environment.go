@@ -2,13 +2,15 @@ package awscall
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
+
+	"hive/internal/textfile"
 )
 
 // ErrNoKeys means that the environment has no AWS keys.
@@ -55,16 +57,15 @@ func FromEnvironment(getenv func(string) string, home string) (Config, error) {
 // section returns the settings of an INI file below the first of the named headings that it has. A missing file has
 // none.
 func section(file string, names ...string) (map[string]string, error) {
-	f, err := os.Open(file)
+	content, err := textfile.Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // only read
 	all, heading := map[string]map[string]string{}, ""
-	lines := bufio.NewScanner(f)
+	lines := bufio.NewScanner(bytes.NewReader(content))
 	for lines.Scan() {
 		text := strings.TrimSpace(lines.Text())
 		switch {

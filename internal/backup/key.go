@@ -3,10 +3,11 @@ package backup
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"filippo.io/age"
+
+	"hive/internal/textfile"
 )
 
 // ErrKey means that a key is none, or opens something else.
@@ -39,7 +40,7 @@ func ParseKey(text string) (Key, error) {
 
 // LoadKey reads a key's file.
 func LoadKey(path string) (Key, error) {
-	raw, err := os.ReadFile(path)
+	raw, err := textfile.Read(path)
 	if err != nil {
 		return Key{}, fmt.Errorf("key of the backups: %w", err)
 	}

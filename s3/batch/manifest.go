@@ -20,6 +20,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/iam/principal"
+	"hive/internal/textfile"
 )
 
 // task is one object of a manifest.
@@ -144,8 +145,9 @@ func (l *lines) next(context.Context) (task, error) {
 		if err != nil && !errors.Is(err, io.EOF) {
 			return task{}, err
 		}
-		line := strings.TrimRight(string(raw), "\r\n")
-		if line != "" {
+		// Spreadsheets write a byte-order mark, which ends up in any line of joined files, and commas for empty rows.
+		line := strings.TrimPrefix(strings.TrimRight(string(raw), "\r\n"), "\ufeff")
+		if strings.Trim(line, ", \t") != "" {
 			return l.parse(line)
 		}
 		if err != nil {
@@ -155,6 +157,12 @@ func (l *lines) next(context.Context) (task, error) {
 }
 
 func (l *lines) parse(line string) (task, error) {
+	if encoding := protocol.Encoding(line); encoding != "" {
+		return task{}, badManifest{"The manifest is in " + encoding + ": save it as UTF-8."}
+	}
+	if strings.Contains(line, "\r") {
+		return task{}, badManifest{"The lines of the manifest end in CR: save it with LF or CRLF."}
+	}
 	fields := strings.Split(line, ",")
 	if strings.Contains(line, `"`) {
 		var err error
@@ -163,7 +171,8 @@ func (l *lines) parse(line string) (task, error) {
 		}
 	}
 	if l.width != 0 && len(fields) != l.width {
-		return task{}, badManifest{fmt.Sprintf("A line of the manifest has %d fields, not %d, at byte %d.", len(fields), l.width, l.pos.Offset)}
+		return task{}, badManifest{fmt.Sprintf("A line of the manifest has %d fields, not %d, at byte %d. "+
+			"Separate fields with commas, and URL-encode keys.", len(fields), l.width, l.pos.Offset)}
 	}
 	get := func(name string) string {
 		if i, ok := l.columns[name]; ok && i < len(fields) {
@@ -193,6 +202,9 @@ const maxInventory = 32 << 20
 
 func (s *Service) openInventory(ctx context.Context, file *object, from fsm.JobPosition) (source, error) {
 	raw, err := io.ReadAll(io.LimitReader(file.with(ctx), maxInventory))
+	if err == nil {
+		raw, err = textfile.Decode(raw)
+	}
 	if err != nil {
 		return nil, err
 	}

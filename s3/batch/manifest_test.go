@@ -15,7 +15,7 @@ func csvOf(text string) *lines {
 }
 
 func TestAManifestIsReadFromWhereTheLastStepEnded(t *testing.T) {
-	const text = "b,a%20%2B%C3%BC/x,\r\n\n\"b\",\"q,%22\",v1\nb,last+one,null"
+	const text = "\ufeffb,a%20%2B%C3%BC/x,\r\n\n,,\r\n \n\ufeff\"b\",\"q,%22\",v1\nb,last+one,null"
 	want := []task{{"b", "a +ü/x", ""}, {"b", `q,"`, "v1"}, {"b", "last one", "null"}}
 	for first := range want {
 		l := csvOf(text)
@@ -42,6 +42,7 @@ func TestAManifestIsReadFromWhereTheLastStepEnded(t *testing.T) {
 
 func TestABadManifestIsToldFromOneThatCannotBeReadNow(t *testing.T) {
 	for name, text := range map[string]string{
+		"UTF-16": "\xff\xfeb\x00,\x00k\x00,\x00", "Latin-1": "b,\xe9,\n", "CR": "b,k\rb,l\r", "semicolons": "b;k;\n",
 		"a missing column": "b,k\n", "no key": "b,,\n", "a key that is not encoded": "b,100%,\n", "an open quote": "b,\"k,\n", "a long line": "b," + strings.Repeat("k", maxLine) + ",\n",
 	} {
 		if _, err := csvOf(text).next(t.Context()); !errors.As(err, &badManifest{}) {

@@ -9,7 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 )
@@ -92,7 +94,11 @@ func readAppliance(f *os.File) (*appliance, error) {
 	a := &appliance{files: map[string]int64{}}
 	var descriptor string
 	var content []byte
+	var sums []sum
 	err := members(f, func(name string, size int64, r io.Reader) error {
+		if strings.HasPrefix(name, "._") {
+			return nil // macOS's tar stores extended attributes in such files
+		}
 		if _, twice := a.files[name]; twice {
 			return fmt.Errorf("%w: the appliance has two files %.100q", ErrAppliance, name)
 		}
@@ -107,13 +113,15 @@ func readAppliance(f *os.File) (*appliance, error) {
 				return err
 			}
 			content = text
-			a.disks, err = readOVF(bytes.NewReader(text))
+			a.disks, err = readOVF(text)
 			return err
 		case strings.EqualFold(filepath.Ext(name), ".mf"):
 			text, err := readText(name, size, r)
-			if err == nil {
-				a.sums = readManifest(text)
+			if err != nil {
+				return err
 			}
+			listed, err := readManifest(name, text)
+			sums = append(sums, listed...)
 			return err
 		}
 		return nil
@@ -124,14 +132,32 @@ func readAppliance(f *os.File) (*appliance, error) {
 	if descriptor == "" {
 		return nil, fmt.Errorf("%w: the .ova is empty", ErrAppliance)
 	}
-	for _, d := range a.disks {
+	for i := range a.disks {
+		d := &a.disks[i]
+		d.name = a.resolve(d.name)
 		size, ok := a.files[d.name]
 		if !ok {
 			return nil, fmt.Errorf("%w: the disk %.100q is missing in the .ova; export the appliance again", ErrAppliance, d.name)
 		}
 		a.size += size
 	}
+	if err := a.assign(sums); err != nil {
+		return nil, err
+	}
 	return a, a.verify(descriptor, bytes.NewReader(content))
+}
+
+// resolve returns the name of the file that a descriptor or a manifest refers to. References are URIs (DSP0243), but
+// most programs do not escape them.
+func (a *appliance) resolve(reference string) string {
+	name := path.Clean(reference)
+	if _, ok := a.files[name]; ok {
+		return name
+	}
+	if plain, err := url.PathUnescape(name); err == nil {
+		return plain
+	}
+	return name
 }
 
 // members calls each for the files of an archive, in order. It refuses what no appliance has: links, directories, devices, and paths to

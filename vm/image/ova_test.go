@@ -9,7 +9,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -244,7 +243,7 @@ func TestAnArchiveOfTarIsAnAppliance(t *testing.T) {
 func FuzzADescriptor(f *testing.F) {
 	f.Add(descriptor([]int{0}, "d.img").content)
 	f.Fuzz(func(t *testing.T, content []byte) {
-		disks, err := readOVF(io.LimitReader(bytes.NewReader(content), maxDescriptor))
+		disks, err := readOVF(content)
 		if (err == nil) != (len(disks) > 0) {
 			t.Errorf("%v, %v", disks, err)
 		}

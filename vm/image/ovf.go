@@ -1,12 +1,12 @@
 package image
 
 import (
-	"encoding/xml"
 	"fmt"
-	"io"
 	"path"
 	"strconv"
 	"strings"
+
+	"hive/internal/textfile"
 )
 
 // ovf is what an import needs of an OVF descriptor. Source: DSP0243, Open Virtualization Format Specification.
@@ -44,9 +44,9 @@ type packedDisk struct {
 const maxAllowedDisks = 21
 
 // readOVF returns the disks of the machine that a descriptor describes, in the order in which the machine has them.
-func readOVF(r io.Reader) ([]packedDisk, error) {
+func readOVF(raw []byte) ([]packedDisk, error) {
 	var x ovf
-	if err := xml.NewDecoder(r).Decode(&x); err != nil {
+	if err := textfile.UnmarshalXML(raw, &x); err != nil {
 		return nil, fmt.Errorf("%w: the .ovf descriptor cannot be read: %w", ErrAppliance, err)
 	}
 	if x.Collection != nil || len(x.Systems) > 1 {
