@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"crypto/md5" //nolint:gosec // AWS's fingerprint of an imported RSA key
@@ -31,6 +32,9 @@ const (
 	maxKeyName   = 255
 	maxPublicKey = 16 << 10 // bytes of an imported key
 	rsaBits      = 2048
+
+	// EC2 documents 1024, 2048 and 4096 bits, but also imports the 3072 that ssh-keygen defaults to.
+	minImportedRSA, maxImportedRSA = 1024, 16384
 )
 
 func noKeyPair(name string) *protocol.Error {
@@ -209,8 +213,8 @@ func (s *Service) ImportKeyPair(ctx context.Context, c *principal.Caller, in *sd
 	}, nil
 }
 
-func errKeyFormat() *protocol.Error {
-	return base.Bad("InvalidKey.Format", "Key is not in valid OpenSSH public key format")
+func errKeyFormat(advice string) *protocol.Error {
+	return base.Bad("InvalidKey.Format", "Key is not in valid OpenSSH public key format: %s", advice)
 }
 
 // readPublicKey fills in an imported key.
@@ -221,35 +225,48 @@ func readPublicKey(key *fsm.KeyPair, material []byte) error {
 	if len(material) > maxPublicKey {
 		return base.Invalid("Value for parameter PublicKeyMaterial is invalid. Length exceeds maximum of %d.", maxPublicKey)
 	}
-	public, err := parsePublicKey(material)
-	if err != nil && protocol.Encoding(string(material)) != "" {
-		return base.Bad("InvalidKey.Format", "Key is not in valid OpenSSH public key format.%s", protocol.EncodingAdvice(string(material)))
-	}
+	public, err := importedKey(material)
 	if err != nil {
-		return errKeyFormat()
+		return err
 	}
-	wrapped, ok := public.(ssh.CryptoPublicKey)
-	if !ok {
-		return errKeyFormat()
-	}
-	switch k := wrapped.CryptoPublicKey().(type) {
+	switch k := public.(ssh.CryptoPublicKey).CryptoPublicKey().(type) { //nolint:forcetypeassert // both types are
 	case *rsa.PublicKey:
-		if n := k.N.BitLen(); n != 1024 && n != rsaBits && n != 4096 {
-			return base.Bad("InvalidKey.Format", "Key is not in valid OpenSSH public key format: RSA keys have 1024, 2048 or 4096 bits, this one has %d", n)
+		if n := k.N.BitLen(); n < minImportedRSA || n > maxImportedRSA {
+			return errKeyFormat(fmt.Sprintf("RSA keys have %d to %d bits, this one has %d", minImportedRSA, maxImportedRSA, n))
 		}
 		der, err := x509.MarshalPKIXPublicKey(k)
 		if err != nil {
-			return errKeyFormat()
+			return fmt.Errorf("fingerprint of an RSA key: %w", err)
 		}
 		sum := md5.Sum(der) //nolint:gosec // as AWS does
 		key.Type, key.Fingerprint = string(types.KeyTypeRsa), colons(sum[:])
 	case ed25519.PublicKey:
 		key.Type, key.Fingerprint = string(types.KeyTypeEd25519), sha256Fingerprint(public)
-	default:
-		return errKeyFormat()
 	}
 	key.PublicKey = publicLine(public, key.Name)
 	return nil
+}
+
+// importedKey returns the RSA or ED25519 key in a user's file, or an error that says which file to import instead.
+func importedKey(material []byte) (ssh.PublicKey, error) {
+	if bytes.Contains(material, []byte("PRIVATE KEY-----")) || bytes.HasPrefix(material, []byte("PuTTY-User-Key-File")) {
+		return nil, errKeyFormat("this is a private key; import the output of ssh-keygen -y -f FILE or puttygen -L FILE")
+	}
+	if _, _, options, _, err := ssh.ParseAuthorizedKey(material); err == nil && len(options) > 0 {
+		return nil, errKeyFormat("options such as from= or command= would not reach the instance; remove them")
+	}
+	public, err := parsePublicKey(material)
+	marked := bytes.HasPrefix(material, []byte("\ufeff")) // the parser would skip that line and take the next key
+	if advice := protocol.EncodingAdvice(string(material)); advice != "" && (err != nil || marked) {
+		return nil, base.Bad("InvalidKey.Format", "Key is not in valid OpenSSH public key format.%s", advice)
+	}
+	if err != nil {
+		return nil, errKeyFormat("expected a public key in OpenSSH, RFC 4716, PEM or DER format")
+	}
+	if kind := public.Type(); kind != ssh.KeyAlgoRSA && kind != ssh.KeyAlgoED25519 {
+		return nil, errKeyFormat("the key type " + kind + " is not supported; use RSA or ED25519")
+	}
+	return public, nil
 }
 
 func parsePublicKey(material []byte) (ssh.PublicKey, error) {

@@ -105,7 +105,7 @@ func folded(data []byte, newline string) string {
 
 func TestPublicKeysAreImportedInEveryForm(t *testing.T) {
 	r := newRig(t)
-	private, err := rsa.GenerateKey(rand.Reader, 2048)
+	private, err := rsa.GenerateKey(rand.Reader, 3072) // ssh-keygen's default
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,4 +169,21 @@ func TestBadKeyPairsAreRefusedInTheWordsOfEC2(t *testing.T) {
 	}
 	_, err = r.Client.DeleteKeyPair(ctx, &sdk.DeleteKeyPairInput{})
 	ec2test.WantCode(t, err, "MissingParameter")
+}
+
+func TestAWrongKeyFileIsExplained(t *testing.T) {
+	const line = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGPKBAbTLmpS8xFVh5r0uLEHdZBEfqB+7o8pBLqNnmIA\n"
+	r := newRig(t)
+	for material, want := range map[string]string{
+		string(pem.EncodeToMemory(&pem.Block{Type: "OPENSSH PRIVATE KEY"})): "private key",
+
+		ppkEd25519:                "private key",
+		`from="10.0.0.1" ` + line: "options",
+		"\ufeff" + line + line:    "byte-order mark",
+	} {
+		in := &sdk.ImportKeyPairInput{KeyName: str("k"), PublicKeyMaterial: []byte(material)}
+		if _, err := r.Client.ImportKeyPair(t.Context(), in); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %s", material, err, want)
+		}
+	}
 }
