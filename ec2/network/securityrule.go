@@ -216,8 +216,9 @@ func peerGroup(d *fsm.Draft, c *principal.Caller, of fsm.SecurityGroup, p types.
 	if name == "" {
 		return fsm.SecurityGroup{}, base.Missing("groupId")
 	}
+	owner := fsm.AccountID(aws.ToString(p.UserId))
 	for _, g := range fsm.SecurityGroups.ReadBy(d, fsm.ByVPC, string(of.VPC)) {
-		if g.Name == name {
+		if g.Name == name && (owner == "" || owner == g.Account) {
 			return g, nil
 		}
 	}

@@ -133,3 +133,14 @@ func TestASecurityGroupThatIsNeededStays(t *testing.T) {
 	_, err = r.Client.DeleteSecurityGroup(t.Context(), &sdk.DeleteSecurityGroupInput{GroupId: groups.SecurityGroups[0].GroupId})
 	ec2test.WantCode(t, err, "CannotDelete")
 }
+
+func TestASourceGroupOfAnotherOwnerIsNotTheCallersOfThatName(t *testing.T) {
+	r := newRig(t)
+	id := r.securityGroup(r.vpc("10.1.0.0/16"), "web")
+	for owner, code := range map[string]string{"444455556666": "InvalidGroup.NotFound", string(ec2test.AliceID): ""} {
+		_, err := r.Client.AuthorizeSecurityGroupIngress(t.Context(), &sdk.AuthorizeSecurityGroupIngressInput{
+			GroupId: &id, SourceSecurityGroupName: aws.String("default"), SourceSecurityGroupOwnerId: &owner,
+		})
+		ec2test.WantCode(t, err, code)
+	}
+}

@@ -16,7 +16,8 @@ import (
 // AuthorizeSecurityGroupIngress adds rules for incoming traffic.
 func (s *Service) AuthorizeSecurityGroupIngress(ctx context.Context, c *principal.Caller, in *sdk.AuthorizeSecurityGroupIngressInput) (*sdk.AuthorizeSecurityGroupIngressOutput, error) {
 	list := in.IpPermissions
-	if single := singlePermission(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName); single != nil {
+	source := types.UserIdGroupPair{GroupName: in.SourceSecurityGroupName, UserId: in.SourceSecurityGroupOwnerId}
+	if single := singlePermission(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, source); single != nil {
 		list = append(slices.Clone(list), *single)
 	}
 	made, err := s.authorize(ctx, c, change{in.GroupId, in.GroupName, false, list, in.DryRun}, in.TagSpecifications)
@@ -26,7 +27,8 @@ func (s *Service) AuthorizeSecurityGroupIngress(ctx context.Context, c *principa
 // AuthorizeSecurityGroupEgress adds rules for outgoing traffic.
 func (s *Service) AuthorizeSecurityGroupEgress(ctx context.Context, c *principal.Caller, in *sdk.AuthorizeSecurityGroupEgressInput) (*sdk.AuthorizeSecurityGroupEgressOutput, error) {
 	list := in.IpPermissions
-	if single := singlePermission(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName); single != nil {
+	source := types.UserIdGroupPair{GroupName: in.SourceSecurityGroupName, UserId: in.SourceSecurityGroupOwnerId}
+	if single := singlePermission(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, source); single != nil {
 		list = append(slices.Clone(list), *single)
 	}
 	made, err := s.authorize(ctx, c, change{in.GroupId, nil, true, list, in.DryRun}, in.TagSpecifications)
@@ -34,16 +36,16 @@ func (s *Service) AuthorizeSecurityGroupEgress(ctx context.Context, c *principal
 }
 
 // singlePermission returns the rule that a request describes by members of its own, as the oldest clients do.
-func singlePermission(protocol *string, from, to *int32, cidr, group *string) *types.IpPermission {
-	if protocol == nil && cidr == nil && group == nil {
+func singlePermission(protocol *string, from, to *int32, cidr *string, group types.UserIdGroupPair) *types.IpPermission {
+	if protocol == nil && cidr == nil && group.GroupName == nil {
 		return nil
 	}
 	p := &types.IpPermission{IpProtocol: protocol, FromPort: from, ToPort: to}
 	if cidr != nil {
 		p.IpRanges = []types.IpRange{{CidrIp: cidr}}
 	}
-	if group != nil {
-		p.UserIdGroupPairs = []types.UserIdGroupPair{{GroupName: group}}
+	if group.GroupName != nil {
+		p.UserIdGroupPairs = []types.UserIdGroupPair{group}
 		if protocol == nil {
 			p.IpProtocol = aws.String(allProtocols)
 		}
@@ -122,7 +124,8 @@ func (w asked) record(g fsm.SecurityGroup, id fsm.SecurityGroupRuleID) fsm.Secur
 // RevokeSecurityGroupIngress removes rules for incoming traffic.
 func (s *Service) RevokeSecurityGroupIngress(ctx context.Context, c *principal.Caller, in *sdk.RevokeSecurityGroupIngressInput) (*sdk.RevokeSecurityGroupIngressOutput, error) {
 	list := in.IpPermissions
-	if single := singlePermission(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName); single != nil {
+	source := types.UserIdGroupPair{GroupName: in.SourceSecurityGroupName, UserId: in.SourceSecurityGroupOwnerId}
+	if single := singlePermission(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, source); single != nil {
 		list = append(slices.Clone(list), *single)
 	}
 	gone, err := s.revoke(ctx, c, change{in.GroupId, in.GroupName, false, list, in.DryRun}, in.SecurityGroupRuleIds)
@@ -132,7 +135,8 @@ func (s *Service) RevokeSecurityGroupIngress(ctx context.Context, c *principal.C
 // RevokeSecurityGroupEgress removes rules for outgoing traffic.
 func (s *Service) RevokeSecurityGroupEgress(ctx context.Context, c *principal.Caller, in *sdk.RevokeSecurityGroupEgressInput) (*sdk.RevokeSecurityGroupEgressOutput, error) {
 	list := in.IpPermissions
-	if single := singlePermission(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName); single != nil {
+	source := types.UserIdGroupPair{GroupName: in.SourceSecurityGroupName, UserId: in.SourceSecurityGroupOwnerId}
+	if single := singlePermission(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, source); single != nil {
 		list = append(slices.Clone(list), *single)
 	}
 	gone, err := s.revoke(ctx, c, change{in.GroupId, nil, true, list, in.DryRun}, in.SecurityGroupRuleIds)
