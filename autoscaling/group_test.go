@@ -226,15 +226,18 @@ func TestOverridesAreTriedInOrder(t *testing.T) {
 	}
 	r.create("mixed", 1, 1, 1, func(in *sdk.CreateAutoScalingGroupInput) {
 		in.MixedInstancesPolicy = &types.MixedInstancesPolicy{LaunchTemplate: &types.LaunchTemplate{
-			LaunchTemplateSpecification: in.LaunchTemplate, Overrides: []types.LaunchTemplateOverrides{{InstanceType: aws.String("t3.medium")}, {InstanceType: aws.String("t3.small")}},
+			LaunchTemplateSpecification: in.LaunchTemplate, Overrides: []types.LaunchTemplateOverrides{
+				{InstanceType: aws.String("r5.4xlarge")}, // larger than any node
+				{InstanceType: aws.String("t3.medium")}, {InstanceType: aws.String("t3.small")},
+			},
 		}}
 		in.LaunchTemplate = nil
 	})
 	r.settle()
-	if got := fmt.Sprint(tried); got != "[t3.medium us-test-1a t3.small us-test-1a]" {
+	if got := fmt.Sprint(tried); got != "[r5.4xlarge us-test-1a t3.medium us-test-1a t3.small us-test-1a]" {
 		t.Error(got)
 	}
-	if g := r.group("mixed"); *g.Instances[0].InstanceType != "t3.small" || len(g.MixedInstancesPolicy.LaunchTemplate.Overrides) != 2 {
+	if g := r.group("mixed"); *g.Instances[0].InstanceType != "t3.small" || len(g.MixedInstancesPolicy.LaunchTemplate.Overrides) != 3 {
 		t.Errorf("%+v", g)
 	}
 }

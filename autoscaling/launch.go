@@ -25,6 +25,7 @@ const (
 	retryFirst = 10 * time.Second
 	retryMost  = 10 * time.Minute
 
+	notOffered = "Unsupported"
 	noCapacity = "InsufficientInstanceCapacity"
 	dryRun     = "DryRunOperation"
 	reused     = "IdempotentParameterMismatch"
@@ -118,10 +119,10 @@ func (s *Service) tryLaunch(ctx context.Context, g *fsm.ScalingGroup) error {
 		})
 	}
 	var all []*ec2.RunInstancesInput
-	err = s.steps.Read(ctx, func(v *fsm.View) error {
+	var sites []site
+	err = s.steps.Read(ctx, func(v *fsm.View) (err error) {
 		all = nil
-		sites, err := sitesOf(v, g.Account, &d)
-		if err != nil {
+		if sites, err = sitesOf(v, g.Account, &d); err != nil {
 			return err
 		}
 		for _, r := range recipes {
@@ -139,7 +140,11 @@ func (s *Service) tryLaunch(ctx context.Context, g *fsm.ScalingGroup) error {
 	}
 	for _, in := range all {
 		_, err := s.cfg.Compute.Launch(ctx, g.Account, in, nil)
-		if code := codeOf(err); code != dryRun && code != noCapacity {
+		code := codeOf(err)
+		if code == notOffered && (len(all) > 1 || len(sites) > 1) {
+			continue // another type or zone may be offered
+		}
+		if code != dryRun && code != noCapacity {
 			return malformed(err)
 		}
 	}
@@ -238,7 +243,7 @@ func (s *Service) launch(ctx context.Context, w *work, a fsm.ScalingActivity) er
 		if e == nil && len(ids) > 0 {
 			return s.arrived(ctx, a, ids[0])
 		}
-		if refused = e; codeOf(e) != noCapacity {
+		if refused = e; codeOf(e) != noCapacity && codeOf(e) != notOffered {
 			break
 		}
 	}

@@ -203,7 +203,7 @@ func (s *Service) fill(d *fsm.Draft, x *fsm.CapacityReservation, more int32) err
 	want := demand{vcpus: x.VCPUs, memory: x.Memory, arch: typ.Arch, zones: []string{x.Zone}}
 	chosen := place(s.members(d.View()), used, want, int(more))
 	if len(chosen) < int(more) {
-		return errCapacity(x.Type, x.Zone)
+		return cmp.Or(s.errNotOffered(x.Type, x.Zone), errCapacity(x.Type, x.Zone))
 	}
 	for _, n := range chosen {
 		x.Hold(n.ID, 1)

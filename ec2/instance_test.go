@@ -139,6 +139,8 @@ func TestLaunchesSpreadOverNodesUntilTheyAreFull(t *testing.T) {
 	}
 	_, err = r.Client.RunInstances(t.Context(), launchOf(ami, "t3.nano", 1, 1))
 	ec2test.WantCode(t, err, "InsufficientInstanceCapacity")
+	_, err = r.Client.RunInstances(t.Context(), launchOf(ami, "r5.4xlarge", 1, 1))
+	ec2test.WantCode(t, err, "Unsupported") // it would not fit on an empty node either
 }
 
 func TestLaunchesAtOncePromiseNoMoreThanThereIs(t *testing.T) {

@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -170,7 +171,8 @@ func (s *Service) StartInstances(ctx context.Context, c *principal.Caller, in *s
 				return nil, errReservationFull()
 			}
 			if len(chosen) == 0 {
-				return nil, errCapacityOf(v, interfaceIDs(fsm.InterfacesOf(v, i.ID)), i.Type, i.Zone)
+				full := errCapacityOf(v, interfaceIDs(fsm.InterfacesOf(v, i.ID)), i.Type, i.Zone)
+				return nil, cmp.Or(s.errNotOffered(i.Type, i.Zone), full)
 			}
 			lent, err := s.LendAtStart(v, i.ID, chosen[0].ID)
 			return &fsm.StartInstance{

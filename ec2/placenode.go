@@ -3,6 +3,7 @@ package ec2
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"hive/awsd/protocol"
 	"hive/ec2/base"
@@ -74,6 +75,19 @@ func (s *Service) errLacking(want demand) error {
 		return nil
 	}
 	return base.Bad("Unsupported", "The requested configuration is currently not supported. Please check the documentation for supported configurations. No node can run it: one %s.", why)
+}
+
+// errNotOffered refuses a type that no node of the zones could run even if it was empty. Clients retry errCapacity.
+func (s *Service) errNotOffered(typ string, zones ...string) error {
+	t, _ := typeNamed(typ)
+	mayFit := func(n NodeInfo) bool { return slices.Contains(zones, n.Zone) && (!n.Alive || n.fits(t)) }
+	if slices.ContainsFunc(s.cfg.Nodes(), mayFit) {
+		return nil
+	}
+	return base.Bad("Unsupported",
+		"Your requested instance type (%s) is not supported in your requested Availability Zone (%s). "+
+			"No node there offers %d vCPUs and %d MiB: see aws ec2 describe-instance-type-offerings.",
+		typ, strings.Join(zones, ", "), t.VCPUs, t.Memory)
 }
 
 // errCapacityOf is errCapacity for an instance with these interfaces. It names the node on which the instance has to be.

@@ -135,6 +135,9 @@ func (s *Service) whyNot(v *fsm.View, l *launch, want demand) error {
 	if err := s.errLacking(want); err != nil {
 		return err
 	}
+	if err := s.errNotOffered(l.typ.Name, want.zones...); err != nil {
+		return err
+	}
 	if want.with.ID != "" {
 		return want.with.errCapacity(l.typ.Name)
 	}

@@ -15,10 +15,10 @@ import (
 )
 
 // There are no Spot Instances: nobody bids for what is left of the nodes. So there are neither requests nor prices to tell of, and a request
-// gets the answer that AWS has when it has no capacity, by which tools choose On-Demand Instances instead.
+// is refused as unsupported. Terraform would retry InsufficientInstanceCapacity silently, whatever its status.
 
 func errNoSpot() *protocol.Error {
-	return base.Short("InsufficientInstanceCapacity", "There is no Spot capacity available that matches your request.")
+	return base.Bad("Unsupported", "Spot Instances are not supported: launch On-Demand Instances instead.")
 }
 
 func noSpotRequest(id string) *protocol.Error {
@@ -28,7 +28,7 @@ func noSpotRequest(id string) *protocol.Error {
 	return base.Bad("InvalidSpotInstanceRequestID.NotFound", "The spot instance request ID '%s' does not exist", id)
 }
 
-// RequestSpotInstances finds no capacity.
+// RequestSpotInstances refuses every request.
 func (s *Service) RequestSpotInstances(_ context.Context, _ *principal.Caller, in *sdk.RequestSpotInstancesInput) (*sdk.RequestSpotInstancesOutput, error) {
 	if err := operation.DryRun(in.DryRun); err != nil {
 		return nil, err

@@ -102,13 +102,13 @@ func TestAReportIsForInstancesThatRun(t *testing.T) {
 func TestThereIsNoSpotCapacity(t *testing.T) {
 	r := newRig(t)
 	_, err := r.Client.RequestSpotInstances(t.Context(), &sdk.RequestSpotInstancesInput{SpotPrice: str("1")})
-	ec2test.WantCode(t, err, "InsufficientInstanceCapacity")
+	ec2test.WantCode(t, err, "Unsupported")
 	_, err = r.Client.RequestSpotInstances(t.Context(), &sdk.RequestSpotInstancesInput{DryRun: aws.Bool(true)})
 	ec2test.WantCode(t, err, "DryRunOperation")
 	in := launchOf(r.image(), "t3.nano", 1, 1)
 	in.InstanceMarketOptions = &types.InstanceMarketOptionsRequest{MarketType: types.MarketTypeSpot}
 	_, err = r.Client.RunInstances(t.Context(), in)
-	ec2test.WantCode(t, err, "InsufficientInstanceCapacity")
+	ec2test.WantCode(t, err, "Unsupported")
 	_, err = r.Client.CancelSpotInstanceRequests(t.Context(), &sdk.CancelSpotInstanceRequestsInput{SpotInstanceRequestIds: []string{"sir-tyg8qk5p"}})
 	ec2test.WantCode(t, err, "InvalidSpotInstanceRequestID.NotFound")
 	_, err = r.Client.DescribeSpotInstanceRequests(t.Context(), &sdk.DescribeSpotInstanceRequestsInput{SpotInstanceRequestIds: []string{"x"}})

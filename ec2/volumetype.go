@@ -85,6 +85,9 @@ func (s *Service) placeVolume(keepers []keeper, x *fsm.Volume, first fsm.NodeID)
 	if n == 0 {
 		n = fewNodes
 	}
+	if len(keepers) == 0 {
+		return base.Bad("Unsupported", "No node stores volumes. An operator adds one with the capability ebs.")
+	}
 	var alive int
 	x.Replicas, alive = logNodes(keepers, x.ID, first, n)
 	if alive == 0 || 2*alive <= len(x.Replicas) {

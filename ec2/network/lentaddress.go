@@ -176,6 +176,7 @@ func freeIn(v *fsm.View, seed uint32, suits func(fsm.AddressPool) bool, given fu
 }
 
 func errNoCapacity() error {
-	return base.Short("InsufficientAddressCapacity",
+	// EC2 has status 500 for this, but here no retry helps until somebody adds or releases addresses.
+	return base.Bad("InsufficientAddressCapacity",
 		"Not enough available addresses to satisfy your minimum request. The operator of this region adds some with: hive network pool add RANGE")
 }
