@@ -134,6 +134,7 @@ func SelectVersion(v *View, x Parameter, selector string) (ParameterVersion, boo
 
 // SplitParameter splits what a request names into the name and the selector of a version: "/app/db:3". A name can also be an ARN.
 func SplitParameter(text string) (name, selector string) {
+	text = strings.TrimSpace(text)
 	if rest, ok := strings.CutPrefix(text, "arn:"); ok {
 		if parts := strings.SplitN(rest, ":", 5); len(parts) == 5 {
 			text = strings.TrimPrefix(parts[4], "parameter")
@@ -143,8 +144,23 @@ func SplitParameter(text string) (name, selector string) {
 	return name, selector
 }
 
+// ForeignParameter reports whether text is the ARN of something else than a public parameter or one of the account.
+// Its name must not be looked up in the account.
+func ForeignParameter(account AccountID, text string) bool {
+	parts := strings.SplitN(strings.TrimSpace(text), ":", 6)
+	if len(parts) < 6 || parts[0] != "arn" {
+		return false
+	}
+	public := parts[4] == "" && strings.HasPrefix(parts[5], "parameter"+PublicPath)
+	own := AccountID(parts[4]) == account && strings.HasPrefix(parts[5], "parameter/")
+	return parts[2] != "ssm" || !public && !own
+}
+
 // ImageBehind returns the id of the image that a parameter stands for: a public one, or one of the account's own of type String.
 func ImageBehind(v *View, account AccountID, text string) (ImageID, bool) {
+	if ForeignParameter(account, text) {
+		return "", false
+	}
 	name, selector := SplitParameter(text)
 	if x, ok := ImageAliases.Get(v, name); ok && selector == "" {
 		return x.Image, true

@@ -6,6 +6,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ssm/types"
+
+	"hive/fsm"
 )
 
 // Options of filters, and the key with options of its own. Source: ParameterStringFilter in the Systems Manager API Reference.
@@ -22,7 +24,7 @@ const (
 
 // filterKeys has the values that a parameter has for each key, besides tags.
 var filterKeys = map[string]func(found) []string{
-	"Name":     func(x found) []string { return []string{x.Name, strings.TrimPrefix(x.Name, "/")} },
+	"Name":     func(x found) []string { return []string{fsm.ARNName(x.Name), strings.TrimPrefix(x.Name, "/")} },
 	"Type":     func(x found) []string { return []string{x.version.Type} },
 	"KeyId":    func(x found) []string { return []string{aws.ToString(keyOf(x.version))} },
 	"Tier":     func(x found) []string { return []string{x.version.Tier} },
@@ -34,14 +36,12 @@ var filterKeys = map[string]func(found) []string{
 func checkFilters(filters []types.ParameterStringFilter) error {
 	for _, f := range filters {
 		key, option := aws.ToString(f.Key), aws.ToString(f.Option)
-		options := []string{"", optionEquals}
+		options := []string{"", optionEquals, optionBegins}
 		switch {
 		case key == keyPath:
 			options = []string{"", optionOneLevel, optionRecursive}
 		case key == "Name":
 			options = []string{"", optionEquals, optionBegins, optionContains}
-		case key == "Label" || key == "KeyId" || key == "Type":
-			options = []string{"", optionEquals, optionBegins}
 		case filterKeys[key] == nil && !strings.HasPrefix(key, keyTag):
 			return bad("InvalidFilterKey", "The specified key isn't valid: %s.", key)
 		}
@@ -61,17 +61,9 @@ func matches(x found, filters []types.ParameterStringFilter) bool {
 }
 
 func matchesOne(x found, f types.ParameterStringFilter) bool {
-	if tag, ok := strings.CutPrefix(*f.Key, keyTag); ok {
-		for _, t := range x.Tags {
-			if t.Key == tag {
-				return len(f.Values) == 0 || slices.Contains(f.Values, t.Value)
-			}
-		}
-		return false
-	}
 	option := aws.ToString(f.Option)
-	for _, value := range filterKeys[*f.Key](x) {
-		if slices.ContainsFunc(f.Values, func(want string) bool {
+	for _, value := range valuesOf(x, *f.Key) {
+		if len(f.Values) == 0 || slices.ContainsFunc(f.Values, func(want string) bool {
 			switch {
 			case *f.Key == keyPath:
 				return isBelow(value, want, option == optionRecursive)
@@ -86,6 +78,32 @@ func matchesOne(x found, f types.ParameterStringFilter) bool {
 		}
 	}
 	return false
+}
+
+// valuesOf returns the values that a parameter has for the key of a filter.
+func valuesOf(x found, key string) []string {
+	tag, ok := strings.CutPrefix(key, keyTag)
+	if !ok {
+		return filterKeys[key](x)
+	}
+	for _, t := range x.Tags {
+		if t.Key == tag {
+			return []string{t.Value}
+		}
+	}
+	return nil
+}
+
+// listedVersion returns the version that a filter on labels selects, and otherwise the newest.
+func listedVersion(v *fsm.View, x fsm.Parameter, filters []types.ParameterStringFilter) fsm.ParameterVersion {
+	if slices.ContainsFunc(filters, func(f types.ParameterStringFilter) bool { return *f.Key == "Label" }) {
+		for _, version := range slices.Backward(fsm.VersionsOfParameter(v, x.ID)) {
+			if matches(found{Parameter: x, version: version}, filters) {
+				return version
+			}
+		}
+	}
+	return fsm.NewestOf(v, x)
 }
 
 // isBelow tells whether a name is below a path: directly, or on any level.

@@ -19,7 +19,7 @@ import (
 func (s *Service) GetParameter(ctx context.Context, c *principal.Caller, in *sdk.GetParameterInput) (*sdk.GetParameterOutput, error) {
 	var x found
 	err := s.steps.Read(ctx, func(v *fsm.View) (err error) {
-		x, err = find(v, account(c), *in.Name)
+		x, err = s.find(v, c, *in.Name)
 		return err
 	})
 	if err != nil {
@@ -35,7 +35,7 @@ func (s *Service) GetParameters(ctx context.Context, c *principal.Caller, in *sd
 	var all []found
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
 		for _, name := range in.Names {
-			if x, err := find(v, account(c), name); err == nil {
+			if x, err := s.find(v, c, name); err == nil {
 				all = append(all, x)
 			} else {
 				out.InvalidParameters = append(out.InvalidParameters, name)
@@ -107,7 +107,7 @@ func (s *Service) GetParametersByPath(ctx context.Context, c *principal.Caller, 
 	return &sdk.GetParametersByPathOutput{Parameters: out, NextToken: next}, err
 }
 
-// list returns the newest versions of the parameters that match, in order of name: those of the account, or the public ones.
+// list returns the parameters that match, in order of name: those of the account, or the public ones.
 func (s *Service) list(ctx context.Context, c *principal.Caller, filters []types.ParameterStringFilter, publicOnes bool) (out []found, err error) {
 	if err := checkFilters(filters); err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (s *Service) list(ctx context.Context, c *principal.Caller, filters []types
 			}
 		} else {
 			for _, x := range fsm.Parameters.By(v, fsm.ByAccount, c.Account) {
-				out = append(out, found{Parameter: x, version: fsm.NewestOf(v, x)})
+				out = append(out, found{Parameter: x, version: listedVersion(v, x, filters)})
 			}
 		}
 		return nil
@@ -184,9 +184,12 @@ func (s *Service) GetParameterHistory(ctx context.Context, c *principal.Caller, 
 		x    found
 		rows []fsm.ParameterVersion
 	)
-	name, _ := fsm.SplitParameter(*in.Name)
-	err := s.steps.Read(ctx, func(v *fsm.View) (err error) {
-		if x, err = find(v, account(c), name); err == nil {
+	name, err := s.wholeName(c, *in.Name)
+	if err != nil {
+		return nil, err
+	}
+	err = s.steps.Read(ctx, func(v *fsm.View) (err error) {
+		if x, err = s.find(v, c, name); err == nil {
 			if rows = fsm.VersionsOfParameter(v, x.ID); x.Account == "" {
 				rows = []fsm.ParameterVersion{x.version}
 			}

@@ -32,7 +32,7 @@ func (s *Service) LabelParameterVersion(ctx context.Context, c *principal.Caller
 		}
 	}
 	return out, s.change(ctx, func(d *fsm.Draft) error {
-		x, err := own(d, c, *in.Name)
+		x, err := s.own(d, c, *in.Name)
 		if err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func (s *Service) UnlabelParameterVersion(ctx context.Context, c *principal.Call
 	var out *sdk.UnlabelParameterVersionOutput
 	err := s.change(ctx, func(d *fsm.Draft) error {
 		out = &sdk.UnlabelParameterVersionOutput{InvalidLabels: []string{}, RemovedLabels: []string{}}
-		x, err := own(d, c, *in.Name)
+		x, err := s.own(d, c, *in.Name)
 		if err != nil {
 			return err
 		}

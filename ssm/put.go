@@ -51,7 +51,10 @@ func checkName(name string) error {
 
 // PutParameter adds a parameter, or a version to one.
 func (s *Service) PutParameter(ctx context.Context, c *principal.Caller, in *sdk.PutParameterInput) (*sdk.PutParameterOutput, error) {
-	name, _ := fsm.SplitParameter(*in.Name)
+	name, err := s.wholeName(c, *in.Name)
+	if err != nil {
+		return nil, err
+	}
 	if err := checkPut(name, in); err != nil {
 		return nil, err
 	}
@@ -117,13 +120,11 @@ func checkPut(name string, in *sdk.PutParameterInput) error {
 		return invalid("Invalid request: tags and overwrite can't be used together. To create a parameter with tags, please remove overwrite flag. To update tags for an existing parameter, please use AddTagsToResource or RemoveTagsFromResource.")
 	case size > maxAdvanced:
 		return invalid("Advanced tier parameters support a maximum parameter value of %d characters.", maxAdvanced)
-	case size > maxStandard && (in.Tier == "" || in.Tier == types.ParameterTierStandard):
-		return invalid("Standard tier parameters support a maximum parameter value of %d characters. To create a larger parameter value, upgrade the parameter to use the advanced-parameter tier.", maxStandard)
 	}
 	if key := aws.ToString(in.KeyId); key != "" && key != defaultKey {
 		return bad("InvalidKeyId", "The key %s is not supported: leave KeyId out, or give %s.", key, defaultKey)
 	}
-	return checkPattern(aws.ToString(in.AllowedPattern), *in.Value)
+	return nil
 }
 
 func checkPattern(pattern, value string) error {
@@ -152,6 +153,9 @@ func nextVersion(v *fsm.View, c *principal.Caller, in *sdk.PutParameterInput, ol
 	if in.Description == nil {
 		next.Description = old.Description
 	}
+	if in.AllowedPattern == nil {
+		next.AllowedPattern = old.AllowedPattern
+	}
 	if next.DataType == "" {
 		next.DataType = dataTypeText
 	}
@@ -170,6 +174,12 @@ func nextVersion(v *fsm.View, c *principal.Caller, in *sdk.PutParameterInput, ol
 		return next, invalid("This parameter uses the advanced-parameter tier. You can't downgrade a parameter from the advanced-parameter tier to the standard-parameter tier.")
 	case advanced:
 		next.Tier = old.Tier
+	case len(*in.Value) > maxStandard && (in.Tier == "" || in.Tier == types.ParameterTierStandard):
+		return next, invalid("Standard tier parameters support a maximum parameter value of %d characters. "+
+			"To create a larger parameter value, upgrade the parameter to use the advanced-parameter tier.", maxStandard)
+	}
+	if err := checkPattern(next.AllowedPattern, *in.Value); err != nil {
+		return next, err
 	}
 	return next, checkDataType(v, c, next, *in.Value)
 }
@@ -204,7 +214,7 @@ func forgetOldest(d *fsm.Draft, x fsm.Parameter) error {
 // DeleteParameter deletes a parameter with all of its versions.
 func (s *Service) DeleteParameter(ctx context.Context, c *principal.Caller, in *sdk.DeleteParameterInput) (*sdk.DeleteParameterOutput, error) {
 	return &sdk.DeleteParameterOutput{}, s.change(ctx, func(d *fsm.Draft) error {
-		x, err := own(d, c, *in.Name)
+		x, err := s.own(d, c, *in.Name)
 		if err == nil {
 			fsm.Parameters.Remove(d, fsm.ParameterKey(x.Account, x.Name))
 		}
@@ -218,7 +228,7 @@ func (s *Service) DeleteParameters(ctx context.Context, c *principal.Caller, in 
 	err := s.change(ctx, func(d *fsm.Draft) error {
 		out = &sdk.DeleteParametersOutput{DeletedParameters: []string{}, InvalidParameters: []string{}}
 		for _, name := range in.Names {
-			x, err := own(d, c, name)
+			x, err := s.own(d, c, name)
 			if err != nil || slices.Contains(out.DeletedParameters, x.Name) {
 				out.InvalidParameters = append(out.InvalidParameters, name)
 				continue

@@ -11,6 +11,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -106,9 +107,32 @@ func notFound(name string) error {
 	return bad("ParameterNotFound", "Parameter %s not found.", name)
 }
 
+// foreign reports whether text is an ARN of another account or region.
+func (s *Service) foreign(c *principal.Caller, text string) bool {
+	parts := strings.SplitN(strings.TrimSpace(text), ":", 6)
+	return fsm.ForeignParameter(account(c), text) || len(parts) == 6 && parts[0] == "arn" && parts[3] != s.cfg.Region
+}
+
+// wholeName returns the name in a request that is about a whole parameter. It refuses a selector: "/app/db:password"
+// must not change /app/db.
+func (s *Service) wholeName(c *principal.Caller, text string) (string, error) {
+	name, selector := fsm.SplitParameter(text)
+	if selector != "" || strings.HasSuffix(strings.TrimSpace(text), ":") {
+		return "", invalid("Parameter name: can't contain a colon. Use slashes to build a hierarchy. " +
+			"Only GetParameter and GetParameters take a version or a label after the name.")
+	}
+	if s.foreign(c, text) {
+		return "", notFound(text)
+	}
+	return name, nil
+}
+
 // own reads a parameter of the caller for a decision.
-func own(d *fsm.Draft, c *principal.Caller, name string) (fsm.Parameter, error) {
-	name, _ = fsm.SplitParameter(name)
+func (s *Service) own(d *fsm.Draft, c *principal.Caller, text string) (fsm.Parameter, error) {
+	name, err := s.wholeName(c, text)
+	if err != nil {
+		return fsm.Parameter{}, err
+	}
 	x, ok := fsm.Parameters.Read(d, fsm.ParameterKey(account(c), name))
 	if !ok {
 		return x, notFound(name)
@@ -117,21 +141,25 @@ func own(d *fsm.Draft, c *principal.Caller, name string) (fsm.Parameter, error) 
 }
 
 // find returns the parameter that a request names: a public one, or one of the account.
-func find(v *fsm.View, owner fsm.AccountID, text string) (found, error) {
+func (s *Service) find(v *fsm.View, c *principal.Caller, text string) (out found, err error) {
+	if s.foreign(c, text) {
+		return out, notFound(text)
+	}
 	name, selector := fsm.SplitParameter(text)
-	if x, ok := fsm.ImageAliases.Get(v, name); ok {
-		return public(x), nil
+	var selected bool
+	if x, ok := fsm.ImageAliases.Get(v, name); ok { // which keeps only its newest version
+		out, selected = public(x), selector == "" || selector == strconv.FormatInt(x.Version, 10)
+	} else if out.Parameter, ok = fsm.Parameters.Get(v, fsm.ParameterKey(account(c), name)); ok {
+		out.version, selected = fsm.SelectVersion(v, out.Parameter, selector)
+	} else {
+		return out, notFound(name)
 	}
-	x, ok := fsm.Parameters.Get(v, fsm.ParameterKey(owner, name))
-	if !ok {
-		return found{}, notFound(name)
+	if !selected {
+		return out, bad("ParameterVersionNotFound",
+			"Systems Manager could not find version %s of %s. Verify the version and try again.", selector, name)
 	}
-	out := found{Parameter: x}
 	if selector != "" {
 		out.selector = ":" + selector
-	}
-	if out.version, ok = fsm.SelectVersion(v, x, selector); !ok {
-		return out, bad("ParameterVersionNotFound", "Systems Manager could not find version %s of %s. Verify the version and try again.", selector, name)
 	}
 	return out, nil
 }

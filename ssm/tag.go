@@ -34,7 +34,7 @@ func (s *Service) tagged(ctx context.Context, c *principal.Caller, kind types.Re
 		return bad("InvalidResourceType", "The resource type %s is not supported: it must be Parameter.", kind)
 	}
 	err := s.change(ctx, func(d *fsm.Draft) error {
-		x, err := own(d, c, name)
+		x, err := s.own(d, c, name)
 		if err != nil {
 			return err
 		}
@@ -89,7 +89,11 @@ func (s *Service) ListTagsForResource(ctx context.Context, c *principal.Caller, 
 	}
 	out := &sdk.ListTagsForResourceOutput{TagList: []types.Tag{}}
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
-		x, err := find(v, account(c), *in.ResourceId)
+		name, err := s.wholeName(c, *in.ResourceId)
+		if err != nil {
+			return err
+		}
+		x, err := s.find(v, c, name)
 		for _, t := range x.Tags {
 			out.TagList = append(out.TagList, types.Tag{Key: aws.String(t.Key), Value: aws.String(t.Value)})
 		}
