@@ -37,6 +37,17 @@ type RecordSet struct {
 	// it has no effect.
 	Alias   string `cbor:"6,keyasint,omitempty"`
 	Healthy bool   `cbor:"7,keyasint,omitempty"`
+	// SetID distinguishes the multivalue answer record sets of one name and type. It is "" with simple routing.
+	SetID string `cbor:"8,keyasint,omitempty"`
+}
+
+// Key returns the record set's key in RecordSets.
+func (r *RecordSet) Key(account AccountID) string {
+	key := RecordSetKey(account, r.Zone, r.Name, r.Type)
+	if r.SetID == "" {
+		return key
+	}
+	return Key(key, r.SetID)
 }
 
 // ZoneChange remembers that a change of a hosted zone was asked for.

@@ -3,6 +3,8 @@ package route53
 import (
 	"context"
 	"fmt"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,6 +35,9 @@ func ownRecords(z fsm.HostedZone) []fsm.RecordSet {
 
 func recordOut(r fsm.RecordSet) types.ResourceRecordSet {
 	out := types.ResourceRecordSet{Name: aws.String(r.Name), Type: types.RRType(r.Type)}
+	if r.SetID != "" {
+		out.SetIdentifier, out.MultiValueAnswer = aws.String(r.SetID), aws.Bool(true)
+	}
 	if r.Alias != "" {
 		out.AliasTarget = &types.AliasTarget{DNSName: aws.String(r.Alias), HostedZoneId: aws.String(string(r.Zone)), EvaluateTargetHealth: r.Healthy}
 		return out
@@ -55,7 +60,7 @@ func (s *Service) ListResourceRecordSets(ctx context.Context, c *principal.Calle
 		size = min(most, int(*in.MaxItems))
 	}
 	from := ""
-	if in.StartRecordName != nil {
+	if aws.ToString(in.StartRecordName) != "" {
 		if from = domain(*in.StartRecordName); from == "" {
 			return nil, invalid("The StartRecordName %s is not a valid domain name.", *in.StartRecordName)
 		}
@@ -70,12 +75,15 @@ func (s *Service) ListResourceRecordSets(ctx context.Context, c *principal.Calle
 			return noZone(in.HostedZoneId)
 		}
 		all := fsm.RecordSetKey(z.Account, z.ID, "", "")
-		for key, r := range fsm.RecordSets.From(v, max(all, fsm.RecordSetKey(z.Account, z.ID, from, string(in.StartRecordType)))) {
+		first := fsm.RecordSet{Zone: z.ID, Name: from, Type: string(in.StartRecordType)}
+		first.SetID = aws.ToString(in.StartRecordIdentifier)
+		for key, r := range fsm.RecordSets.From(v, first.Key(z.Account)) {
 			if !strings.HasPrefix(key, all) {
 				break
 			}
 			if len(out.ResourceRecordSets) == size {
 				out.IsTruncated, out.NextRecordName, out.NextRecordType = true, aws.String(r.Name), types.RRType(r.Type)
+				out.NextRecordIdentifier = recordOut(r).SetIdentifier
 				break
 			}
 			out.ResourceRecordSets = append(out.ResourceRecordSets, recordOut(r))
@@ -95,7 +103,7 @@ func (s *Service) ChangeResourceRecordSets(ctx context.Context, c *principal.Cal
 		if err != nil {
 			return err
 		}
-		b := batch{Draft: d, zone: z, sets: map[string]map[string]*fsm.RecordSet{}, changed: map[string]*fsm.RecordSet{}}
+		b := batch{Draft: d, zone: z, sets: map[string]map[slot]*fsm.RecordSet{}, changed: map[string]*fsm.RecordSet{}}
 		var problems []string
 		for _, change := range in.ChangeBatch.Changes {
 			if problem := b.apply(change); problem != "" {
@@ -118,22 +126,25 @@ func badBatch(problems ...string) error {
 	return bad("InvalidChangeBatch", "[%s]", strings.Join(problems, ", "))
 }
 
+// slot identifies a record set among those of its name.
+type slot struct{ kind, setID string }
+
 // batch applies changes to the record sets of a zone.
 type batch struct {
 	*fsm.Draft
 	zone fsm.HostedZone
-	sets map[string]map[string]*fsm.RecordSet // by name and type; nil for a removed one
+	sets map[string]map[slot]*fsm.RecordSet // by name
 	// changed has the record sets to write, by key; nil for a removed one.
 	changed map[string]*fsm.RecordSet
 }
 
 // at returns the record sets of a name. It reads them when they are first needed. The zone was read, so nobody changes them meanwhile.
-func (b *batch) at(name string) map[string]*fsm.RecordSet {
+func (b *batch) at(name string) map[slot]*fsm.RecordSet {
 	have := b.sets[name]
 	if have == nil {
-		have = map[string]*fsm.RecordSet{}
+		have = map[slot]*fsm.RecordSet{}
 		for _, r := range fsm.RecordSets.Scan(b.View(), fsm.RecordSetKey(b.zone.Account, b.zone.ID, name, "")) {
-			have[r.Type] = &r
+			have[slot{r.Type, r.SetID}] = &r
 		}
 		b.sets[name] = have
 	}
@@ -147,7 +158,7 @@ func (b *batch) apply(change types.Change) string {
 		return problem
 	}
 	have := b.at(r.Name)
-	old, label := have[r.Type], fmt.Sprintf("resource record set [name='%s', type='%s']", r.Name, r.Type)
+	old, label := have[slot{r.Type, r.SetID}], labelOf(r)
 	switch change.Action {
 	case types.ChangeActionCreate:
 		if old != nil {
@@ -160,28 +171,54 @@ func (b *batch) apply(change types.Change) string {
 		case old.TTL != r.TTL || old.Alias != r.Alias || !slices.Equal(slices.Sorted(slices.Values(old.Values)), slices.Sorted(slices.Values(r.Values))):
 			return "Tried to delete " + label + " but the values provided do not match the current values"
 		}
-		b.set(have, r, nil)
+		delete(have, slot{r.Type, r.SetID})
+		b.changed[r.Key(b.zone.Account)] = nil
 		return ""
 	}
-	b.set(have, r, &r)
-	return ""
+	have[slot{r.Type, r.SetID}], b.changed[r.Key(b.zone.Account)] = &r, &r
+	return checkValues(r) // not before a deletion: whatever is stored can be deleted
 }
 
-func (b *batch) set(have map[string]*fsm.RecordSet, r fsm.RecordSet, now *fsm.RecordSet) {
-	have[r.Type] = now
-	b.changed[fsm.RecordSetKey(b.zone.Account, b.zone.ID, r.Name, r.Type)] = now
+// labelOf names a record set in messages, which cert-manager and external-dns parse.
+func labelOf(r fsm.RecordSet) string {
+	label := fmt.Sprintf("resource record set [name='%s', type='%s'", r.Name, r.Type)
+	if r.SetID != "" {
+		label += ", set-identifier='" + r.SetID + "'"
+	}
+	return label + "]"
+}
+
+// checkRouting returns what is wrong with the routing policy of a record set, or "". It lists the supported members,
+// so that one which the SDK gains is refused too.
+func checkRouting(in *types.ResourceRecordSet) string {
+	rest := *in
+	rest.Name, rest.Type, rest.TTL, rest.ResourceRecords, rest.AliasTarget = nil, "", nil, nil, nil
+	rest.SetIdentifier, rest.MultiValueAnswer = nil, nil
+	for field, value := range reflect.ValueOf(rest).Fields() {
+		if !value.IsZero() {
+			return "has " + field.Name + ", but only simple routing and multivalue answers without health checks are supported"
+		}
+	}
+	switch multivalue := aws.ToBool(in.MultiValueAnswer); {
+	case multivalue != (in.SetIdentifier != nil):
+		return "needs both SetIdentifier and MultiValueAnswer, or neither"
+	case multivalue && (len(in.ResourceRecords) != 1 || slices.Contains([]types.RRType{"CNAME", "NS", "SOA"}, in.Type)):
+		return "is a multivalue answer, so it needs exactly one value and another type than CNAME, NS and SOA"
+	}
+	return ""
 }
 
 // read checks a record set of a request.
 func (b *batch) read(in *types.ResourceRecordSet) (r fsm.RecordSet, problem string) {
 	r = fsm.RecordSet{Zone: b.zone.ID, Name: domain(aws.ToString(in.Name)), Type: string(in.Type), TTL: aws.ToInt64(in.TTL)}
-	switch {
+	r.SetID = aws.ToString(in.SetIdentifier)
+	switch routing := checkRouting(in); {
 	case r.Name == "":
 		return r, fmt.Sprintf("%s is not a valid domain name", aws.ToString(in.Name))
 	case !within(r.Name, b.zone.Name):
 		return r, fmt.Sprintf("RRSet with DNS name %s is not permitted in zone %s", r.Name, b.zone.Name)
-	case in.SetIdentifier != nil || in.HealthCheckId != nil || in.TrafficPolicyInstanceId != nil || in.MultiValueAnswer != nil || in.Weight != nil || in.CidrRoutingConfig != nil:
-		return r, fmt.Sprintf("RRSet with DNS name %s has a routing policy or a health check, and only simple routing is supported", r.Name)
+	case routing != "":
+		return r, fmt.Sprintf("RRSet with DNS name %s %s", r.Name, routing)
 	case in.AliasTarget != nil:
 		if len(in.ResourceRecords) > 0 || in.TTL != nil {
 			return r, fmt.Sprintf("An alias target with DNS name %s cannot have a TTL or resource records", r.Name)
@@ -190,8 +227,8 @@ func (b *batch) read(in *types.ResourceRecordSet) (r fsm.RecordSet, problem stri
 			return r, fmt.Sprintf("Tried to create an alias that targets %s in zone %s, and only targets in the same hosted zone are supported", aws.ToString(in.AliasTarget.DNSName), bare(in.AliasTarget.HostedZoneId))
 		}
 		r.Alias, r.Healthy = domain(aws.ToString(in.AliasTarget.DNSName)), in.AliasTarget.EvaluateTargetHealth
-		if b.at(r.Alias)[r.Type] == nil || r.Alias == r.Name {
-			return r, fmt.Sprintf("Tried to create an alias that targets %s, type %s in zone %s, but the alias target name does not lie within the target zone", r.Alias, r.Type, b.zone.ID)
+		if r.Alias == "" {
+			return r, fmt.Sprintf("%s is not a valid domain name", aws.ToString(in.AliasTarget.DNSName))
 		}
 		return r, ""
 	case len(in.ResourceRecords) == 0 || in.TTL == nil:
@@ -202,17 +239,26 @@ func (b *batch) read(in *types.ResourceRecordSet) (r fsm.RecordSet, problem stri
 		return r, fmt.Sprintf("RRSet with DNS name %s has more than %d values", r.Name, maxValues)
 	}
 	for _, v := range in.ResourceRecords {
-		value := aws.ToString(v.Value)
-		if problem := checkValue(r.Type, value); problem != "" {
-			return r, fmt.Sprintf("Invalid Resource Record: 'FATAL problem: %s encountered with '%s''", problem, value)
-		}
-		if slices.Contains(r.Values, value) {
-			return r, fmt.Sprintf("Duplicate Resource Record: '%s'", value)
-		}
-		r.Values = append(r.Values, value)
+		r.Values = append(r.Values, aws.ToString(v.Value))
 	}
 	return r, ""
 }
+
+// checkValues returns what is wrong with the values of a record set, or "".
+func checkValues(r fsm.RecordSet) string {
+	for i, value := range r.Values {
+		if problem := checkValue(r.Type, value); problem != "" {
+			return fmt.Sprintf("Invalid Resource Record: 'FATAL problem: %s encountered with '%s''", problem, value)
+		}
+		if slices.Contains(r.Values[:i], value) {
+			return fmt.Sprintf("Duplicate Resource Record: '%s'", value)
+		}
+	}
+	return ""
+}
+
+// quotedText matches the parts of a value in which a zone file has neither comments nor parentheses.
+var quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"|\\.`)
 
 // checkValue returns what is wrong with a value, or "".
 func checkValue(kind, value string) string {
@@ -220,11 +266,11 @@ func checkValue(kind, value string) string {
 	if quoted && !strings.HasPrefix(value, `"`) {
 		return "InvalidCharacterString (Value should be enclosed in quotation marks)"
 	}
-	if strings.ContainsAny(value, "\r\n\x00") || !quoted && strings.ContainsAny(value, ";()") {
+	if strings.ContainsAny(value, "\r\n\x00") || strings.ContainsAny(quotedText.ReplaceAllString(value, ""), ";()") {
 		return "UnexpectedCharacter (Value has a character that is not permitted)"
 	}
 	rr, err := dns.NewRR(". 0 IN " + kind + " " + value)
-	if err == nil && rr != nil && dns.TypeToString[rr.Header().Rrtype] == kind {
+	if err == nil && rr != nil && dns.TypeToString[rr.Header().Rrtype] == kind && strings.TrimSpace(value) != "" {
 		return ""
 	}
 	switch kind {
@@ -238,26 +284,56 @@ func checkValue(kind, value string) string {
 
 // conflicts returns what is wrong with the record sets after all changes.
 func (b *batch) conflicts() (out []string) {
-	for name, sets := range b.sets {
-		count := 0
-		for _, r := range sets {
-			if r != nil {
-				count++
-			}
+	for _, r := range b.changed {
+		if r == nil {
+			continue
 		}
+		if r.Alias != "" && !b.resolves(r) {
+			out = append(out, fmt.Sprintf("Tried to create an alias that targets %s, type %s in zone %s, "+
+				"but that target was not found", r.Alias, r.Type, b.zone.ID))
+		}
+		if b.at(r.Name)[slot{kind: r.Type}] != nil && len(b.ofType(r.Name, r.Type)) > 1 {
+			out = append(out, fmt.Sprintf("RRSet with DNS name %s, type %s cannot have both simple routing and "+
+				"multivalue answers", r.Name, r.Type))
+		}
+	}
+	for name, sets := range b.sets {
 		switch {
-		case sets["CNAME"] != nil && name == b.zone.Name:
+		case sets[slot{kind: "CNAME"}] != nil && name == b.zone.Name:
 			out = append(out, fmt.Sprintf("RRSet of type CNAME with DNS name %s is not permitted at apex in zone %s", name, b.zone.Name))
-		case sets["CNAME"] != nil && count > 1:
+		case sets[slot{kind: "CNAME"}] != nil && len(sets) > 1:
 			out = append(out, fmt.Sprintf("RRSet of type CNAME with DNS name %s is not permitted as it conflicts with other records with the same DNS name in zone %s", name, b.zone.Name))
-		case name == b.zone.Name && sets["SOA"] == nil:
+		case name == b.zone.Name && sets[slot{kind: "SOA"}] == nil:
 			out = append(out, "A HostedZone must contain exactly one SOA record.")
-		case name == b.zone.Name && sets["NS"] == nil:
+		case name == b.zone.Name && sets[slot{kind: "NS"}] == nil:
 			out = append(out, "A HostedZone must contain at least one NS record for the zone itself.")
 		}
 	}
 	slices.Sort(out)
 	return out
+}
+
+// ofType returns the record sets of a name and type.
+func (b *batch) ofType(name, kind string) (out []*fsm.RecordSet) {
+	for _, r := range b.at(name) {
+		if r.Type == kind {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// resolves reports whether a chain of aliases ends in values.
+func (b *batch) resolves(r *fsm.RecordSet) bool {
+	for seen := map[string]bool{}; r.Alias != ""; {
+		targets := b.ofType(r.Alias, r.Type)
+		if len(targets) == 0 || seen[r.Alias] {
+			return false
+		}
+		seen[r.Alias] = true
+		r = targets[0]
+	}
+	return true
 }
 
 // save writes the changed record sets, and the zone.

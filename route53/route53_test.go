@@ -95,6 +95,7 @@ func (r *rig) records(zone *string) (out []string) {
 			return out
 		}
 		in.StartRecordName, in.StartRecordType = page.NextRecordName, page.NextRecordType
+		in.StartRecordIdentifier = page.NextRecordIdentifier
 	}
 }
 

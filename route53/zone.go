@@ -73,7 +73,7 @@ func (s *Service) CreateHostedZone(ctx context.Context, c *principal.Caller, in 
 	case name == "":
 		return nil, bad("InvalidDomainName", "%s is not a valid domain name.", aws.ToString(in.Name))
 	case in.DelegationSetId != nil:
-		return nil, protocol.Errorf(http.StatusBadRequest, "NoSuchDelegationSet", "There are no reusable delegation sets here: leave DelegationSetId out.")
+		return nil, noDelegationSet()
 	case in.HostedZoneConfig != nil && in.HostedZoneConfig.PrivateZone && in.VPC == nil:
 		return nil, invalid("When you're creating a private hosted zone (when you specify true for PrivateZone), you must also specify values for VPCId and VPCRegion.")
 	}
@@ -206,6 +206,9 @@ func pageSize(asked *int32) (int, error) {
 
 // ListHostedZones lists the hosted zones of the account by id.
 func (s *Service) ListHostedZones(ctx context.Context, c *principal.Caller, in *sdk.ListHostedZonesInput) (*sdk.ListHostedZonesOutput, error) {
+	if aws.ToString(in.DelegationSetId) != "" {
+		return nil, noDelegationSet()
+	}
 	size, err := pageSize(in.MaxItems)
 	if err != nil {
 		return nil, err
@@ -237,7 +240,7 @@ func (s *Service) ListHostedZonesByName(ctx context.Context, c *principal.Caller
 		return nil, err
 	}
 	from := ""
-	if in.DNSName != nil {
+	if aws.ToString(in.DNSName) != "" {
 		if from = domain(*in.DNSName); from == "" {
 			return nil, bad("InvalidDomainName", "%s is not a valid domain name.", *in.DNSName)
 		}

@@ -57,7 +57,7 @@ var answered = [...]protocol.Types{
 	{},
 	{In: (*route53.GetChangeInput)(nil), Out: (*route53.GetChangeOutput)(nil)},
 	{},
-	{},
+	{In: (*route53.GetDNSSECInput)(nil), Out: (*route53.GetDNSSECOutput)(nil)},
 	{},
 	{},
 	{},
@@ -76,7 +76,7 @@ var answered = [...]protocol.Types{
 	{},
 	{},
 	{},
-	{},
+	{In: (*route53.ListHealthChecksInput)(nil), Out: (*route53.ListHealthChecksOutput)(nil)},
 	{In: (*route53.ListHostedZonesInput)(nil), Out: (*route53.ListHostedZonesOutput)(nil)},
 	{In: (*route53.ListHostedZonesByNameInput)(nil), Out: (*route53.ListHostedZonesByNameOutput)(nil)},
 	{In: (*route53.ListHostedZonesByVPCInput)(nil), Out: (*route53.ListHostedZonesByVPCOutput)(nil)},
@@ -215,6 +215,11 @@ func Bind(svc any) protocol.Handlers {
 		protocol.Bind(h, "GetChange", s.GetChange)
 	}
 	if s, ok := svc.(interface {
+		GetDNSSEC(context.Context, *principal.Caller, *route53.GetDNSSECInput) (*route53.GetDNSSECOutput, error)
+	}); ok {
+		protocol.Bind(h, "GetDNSSEC", s.GetDNSSEC)
+	}
+	if s, ok := svc.(interface {
 		GetHostedZone(context.Context, *principal.Caller, *route53.GetHostedZoneInput) (*route53.GetHostedZoneOutput, error)
 	}); ok {
 		protocol.Bind(h, "GetHostedZone", s.GetHostedZone)
@@ -223,6 +228,11 @@ func Bind(svc any) protocol.Handlers {
 		GetHostedZoneCount(context.Context, *principal.Caller, *route53.GetHostedZoneCountInput) (*route53.GetHostedZoneCountOutput, error)
 	}); ok {
 		protocol.Bind(h, "GetHostedZoneCount", s.GetHostedZoneCount)
+	}
+	if s, ok := svc.(interface {
+		ListHealthChecks(context.Context, *principal.Caller, *route53.ListHealthChecksInput) (*route53.ListHealthChecksOutput, error)
+	}); ok {
+		protocol.Bind(h, "ListHealthChecks", s.ListHealthChecks)
 	}
 	if s, ok := svc.(interface {
 		ListHostedZones(context.Context, *principal.Caller, *route53.ListHostedZonesInput) (*route53.ListHostedZonesOutput, error)

@@ -2,6 +2,9 @@ package dns
 
 import (
 	"context"
+	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -106,7 +109,7 @@ func exists(h *vpc.Hosted, name string) bool {
 // values returns the values of a record set for the name that was asked for.
 func values(name string, r vpc.HostedRecord) (out []dns.RR) {
 	for _, v := range r.Values {
-		rr, err := dns.NewRR(". 0 IN " + r.Type + " " + v)
+		rr, err := dns.NewRR(". 0 IN " + r.Type + " " + decimalEscapes(v))
 		if err != nil || rr == nil {
 			continue // records are checked when they are made
 		}
@@ -114,4 +117,16 @@ func values(name string, r vpc.HostedRecord) (out []dns.RR) {
 		out = append(out, rr)
 	}
 	return out
+}
+
+var escape = regexp.MustCompile(`\\([0-3][0-7]{2}|.)`)
+
+// decimalEscapes converts Route 53's octal escapes to the decimal ones of zone files: \052 is "*", not "4".
+func decimalEscapes(value string) string {
+	return escape.ReplaceAllStringFunc(value, func(s string) string {
+		if n, err := strconv.ParseUint(s[1:], 8, 8); err == nil && len(s) == len(`\000`) {
+			return fmt.Sprintf(`\%03d`, n)
+		}
+		return s
+	})
 }

@@ -40,7 +40,13 @@ func readHosted(v *fsm.View, x fsm.VPC) (out []Hosted) {
 		h := Hosted{Name: strings.TrimSuffix(z.Name, ".")}
 		sets := map[[2]string]fsm.RecordSet{}
 		for _, r := range fsm.RecordSets.Scan(v, fsm.RecordSetKey(z.Account, z.ID, "", "")) {
-			sets[[2]string{r.Name, r.Type}] = r
+			key := [2]string{r.Name, r.Type}
+			if others, ok := sets[key]; ok { // multivalue answers
+				r.TTL, r.Values = min(r.TTL, others.TTL), slices.Concat(others.Values, r.Values)
+				slices.Sort(r.Values)
+				r.Values = slices.Compact(r.Values)
+			}
+			sets[key] = r
 		}
 		for _, r := range sets {
 			to := r
