@@ -91,14 +91,17 @@ func eachValue(text string, least, most int, names []string, add func(int)) (ok 
 // Next returns the first moment after t that the recurrence permits, in t's time zone; the zero time if there is none in five years. A moment
 // that the clock leaves out in spring is skipped.
 func (c Rule) Next(t time.Time) time.Time {
-	for day, end := t, t.AddDate(5, 0, 0); day.Before(end); day = time.Date(day.Year(), day.Month(), day.Day()+1, 0, 0, 0, 0, t.Location()) {
+	// Days are counted in UTC: where the clock skips midnight, "tomorrow at 0:00" can be today at 23:00.
+	first := time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC)
+	for day, end := first, first.AddDate(5, 0, 1); day.Before(end); day = day.AddDate(0, 0, 1) {
 		if c.month&(1<<day.Month()) == 0 || c.years != nil && !c.years[day.Year()] || !c.permits(day) {
 			continue
 		}
 		for hours := c.hour; hours != 0; hours &= hours - 1 {
 			for minutes := c.minute; minutes != 0; minutes &= minutes - 1 {
 				h, m := bits.TrailingZeros64(hours), bits.TrailingZeros64(minutes)
-				if at := time.Date(day.Year(), day.Month(), day.Day(), h, m, 0, 0, t.Location()); at.After(t) && at.Hour() == h && at.Minute() == m {
+				at := time.Date(day.Year(), day.Month(), day.Day(), h, m, 0, 0, t.Location())
+				if at.After(t) && at.Day() == day.Day() && at.Hour() == h && at.Minute() == m {
 					return at
 				}
 			}
