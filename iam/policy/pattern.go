@@ -1,6 +1,9 @@
 package policy
 
-import "strings"
+import (
+	"strings"
+	"unicode/utf8"
+)
 
 // pattern is a glob that can contain variables. Their values are matched literally.
 type pattern struct {
@@ -113,7 +116,7 @@ func (p *pattern) match(e *evaluation, s string) bool {
 		return matchSegments(e, p.filled.segments, s)
 	}
 	var space [256]byte
-	text, ok := p.filled.expand(e, space[:0])
+	text, ok := p.filled.expand(e, space[:0], len(s))
 	return ok && matchBytes(text, s)
 }
 
@@ -123,13 +126,13 @@ func (p *pattern) matchFolded(e *evaluation, s string) bool {
 		return strings.EqualFold(s, p.glob.head)
 	}
 	var space [256]byte
-	text, ok := p.filled.expand(e, space[:0])
+	text, ok := p.filled.expand(e, space[:0], utf8.UTFMax*len(s)) // cases of a letter differ in length
 	return ok && strings.EqualFold(s, string(text))
 }
 
 // expand appends the pattern with the values of its variables. It treats a value that is not UTF-8 as missing, because it could
-// contain the bytes of wildcards.
-func (p *filled) expand(e *evaluation, text []byte) (_ []byte, ok bool) {
+// contain the bytes of wildcards. It gives up once the values exceed limit bytes, because the result could not match.
+func (p *filled) expand(e *evaluation, text []byte, limit int) (_ []byte, ok bool) {
 	for i := range p.parts {
 		part := &p.parts[i]
 		text = append(text, part.text...)
@@ -137,7 +140,7 @@ func (p *filled) expand(e *evaluation, text []byte) (_ []byte, ok bool) {
 			continue
 		}
 		value, ok := part.variable.value(e)
-		if !ok || indexWildcard(value) >= 0 {
+		if limit -= len(value); !ok || limit < 0 || indexWildcard(value) >= 0 {
 			return text, false
 		}
 		text = append(text, value...)
