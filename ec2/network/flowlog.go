@@ -141,7 +141,12 @@ func checkFormat(format string) error {
 	if !flowFormat.MatchString(format) {
 		return base.Bad(codeParameter, "Invalid format: %s. Name the fields in the form ${field-id}, separated by spaces.", format)
 	}
-	for _, f := range (&fsm.FlowLog{Format: format}).Fields() {
+	fields := (&fsm.FlowLog{Format: format}).Fields()
+	if len(fields) > 2*len(fsm.FlowLogFields) { // every record would have them all
+		return base.Bad(codeParameter, "Invalid format: %d fields are too many. "+
+			"Name the fields in the form ${field-id}, separated by spaces.", len(fields))
+	}
+	for _, f := range fields {
 		if fsm.FlowLogFields[f] == 0 {
 			return base.Bad(codeParameter, "Unknown fields provided: (%s)", f)
 		}

@@ -44,7 +44,7 @@ func (n *Node) sendFlows(ctx context.Context, b flowlog.Batch) error {
 	if bridge == nil {
 		return errNoEvents
 	}
-	fields := b.Log.Fields()
+	fields := b.Fields()
 	for first := 0; first < len(b.Records); first += flowsPerEvent {
 		var records []map[string]string
 		for _, r := range b.Records[first:min(first+flowsPerEvent, len(b.Records))] {

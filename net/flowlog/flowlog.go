@@ -7,6 +7,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strconv"
 	"time"
 
 	"hive/fsm"
@@ -155,10 +156,11 @@ func (x *interval) add(l fsm.FlowLog, nics map[fsm.InterfaceID]fsm.Interface, co
 // close makes a batch of what the log has, and begins the next interval.
 func (x *interval) close(cfg Config, l fsm.FlowLog, to time.Time) {
 	b := Batch{Log: l, Time: to, name: nameOf(cfg.Node, l.ID, to)}
+	fields, newest := b.Fields(), strconv.Itoa(version(l))
 	add := func(r record) {
-		r.log, r.nic, r.from, r.to, r.region = l, x.nics[r.flow.Interface], x.from, to, cfg.Region
+		r.version, r.nic, r.from, r.to, r.region = newest, x.nics[r.flow.Interface], x.from, to, cfg.Region
 		var line []string
-		for _, f := range l.Fields() {
+		for _, f := range fields {
 			line = append(line, cmp.Or(r.value(f), none))
 		}
 		b.Records = append(b.Records, line)

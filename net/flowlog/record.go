@@ -16,9 +16,9 @@ import (
 
 // record is one line of a log.
 type record struct {
-	log  fsm.FlowLog
-	nic  fsm.Interface
-	flow dataplane.Flow
+	version string
+	nic     fsm.Interface
+	flow    dataplane.Flow
 	dataplane.Traffic
 	from, to time.Time
 	region   string
@@ -64,7 +64,7 @@ func action(f dataplane.Flow) string {
 func (r record) value(field string) string {
 	switch field {
 	case "version":
-		return strconv.Itoa(version(r.log))
+		return r.version
 	case "account-id":
 		return string(r.nic.Account)
 	case "interface-id", "resource-id":
@@ -93,6 +93,12 @@ func (r record) value(field string) string {
 	return none
 }
 
+// Fields returns the fields of the records. The API refuses longer formats, but older versions have stored them.
+func (b Batch) Fields() []string {
+	fields := b.Log.Fields()
+	return fields[:min(len(fields), 2*len(fsm.FlowLogFields))]
+}
+
 // version returns that of the newest field.
 func version(log fsm.FlowLog) (newest int) {
 	for _, f := range log.Fields() {
@@ -105,7 +111,7 @@ func version(log fsm.FlowLog) (newest int) {
 type Batch struct {
 	Log     fsm.FlowLog
 	Time    time.Time  // the end of the interval
-	Records [][]string // the values of Log.Fields
+	Records [][]string // the values of Fields
 	name    string
 }
 
@@ -130,7 +136,7 @@ func (b Batch) Key(region string) string {
 func (b Batch) Text() ([]byte, error) {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
-	if _, err := fmt.Fprintln(w, strings.Join(b.Log.Fields(), " ")); err != nil {
+	if _, err := fmt.Fprintln(w, strings.Join(b.Fields(), " ")); err != nil {
 		return nil, err
 	}
 	for _, r := range b.Records {
