@@ -2,6 +2,7 @@ package batch
 
 import (
 	"bufio"
+	"compress/flate"
 	"compress/gzip"
 	"context"
 	"encoding/csv"
@@ -115,7 +116,8 @@ func (f *object) fetch() error {
 	body := out.(*sdk.GetObjectOutput).Body //nolint:forcetypeassert // the operation's output
 	defer body.Close()
 	if f.have, err = io.ReadAll(io.LimitReader(body, rangeSize)); err != nil {
-		return fmt.Errorf("read the manifest s3://%s/%s: %w", *f.in.Bucket, *f.in.Key, err)
+		// Not wrapped: an interrupted read must not be taken for a truncated file.
+		return fmt.Errorf("read the manifest s3://%s/%s: %v", *f.in.Bucket, *f.in.Key, err)
 	}
 	f.off += int64(len(f.have))
 	f.ended = len(f.have) < rangeSize
@@ -124,6 +126,12 @@ func (f *object) fetch() error {
 
 // maxLine is the longest line of a manifest. A key has at most 1024 bytes, each of which may be encoded in three.
 const maxLine = 64 << 10
+
+// maxBlank bounds the empty lines between two tasks. A compressed file can have terabytes of them.
+const maxBlank = 16 << 20
+
+// maxColumns is far more than an inventory has.
+const maxColumns = 1000
 
 // lines reads a manifest in CSV, without quoted line breaks: keys are URL-encoded.
 type lines struct {
@@ -136,7 +144,10 @@ type lines struct {
 func (l *lines) at() fsm.JobPosition { return l.pos }
 
 func (l *lines) next(context.Context) (task, error) {
-	for {
+	for start := l.pos.Offset; ; {
+		if l.pos.Offset-start > maxBlank {
+			return task{}, badManifest{fmt.Sprintf("The manifest has over %d bytes of empty lines: remove them.", maxBlank)}
+		}
 		raw, err := l.text.ReadSlice('\n')
 		l.pos.Offset += int64(len(raw))
 		if errors.Is(err, bufio.ErrBufferFull) {
@@ -219,7 +230,7 @@ func (s *Service) openInventory(ctx context.Context, file *object, from fsm.JobP
 		return nil, badManifest{"The inventory has the format " + m.FileFormat + ": only CSV is supported."}
 	}
 	v := &inventory{s: s, caller: file.caller, bucket: bucketIn(m.DestinationBucket), columns: map[string]int{}}
-	for i, f := range strings.Split(m.FileSchema, ",") {
+	for i, f := range strings.SplitN(m.FileSchema, ",", maxColumns) {
 		v.columns[strings.TrimSpace(f)] = i
 	}
 	for _, f := range m.Files {
@@ -260,7 +271,9 @@ func (v *inventory) file(ctx context.Context, at fsm.JobPosition) error {
 }
 
 func unzipped(err error) error {
-	if errors.Is(err, gzip.ErrHeader) || errors.Is(err, gzip.ErrChecksum) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	_, corrupt := errors.AsType[flate.CorruptInputError](err)
+	if corrupt || errors.Is(err, gzip.ErrHeader) || errors.Is(err, gzip.ErrChecksum) ||
+		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return badManifest{"A file of the inventory is damaged: " + err.Error()}
 	}
 	return err
@@ -270,7 +283,7 @@ func (v *inventory) next(ctx context.Context) (task, error) {
 	for v.pos.Part < len(v.files) {
 		t, err := v.lines.next(ctx)
 		if !errors.Is(err, io.EOF) {
-			return t, err
+			return t, unzipped(err)
 		}
 		at := fsm.JobPosition{Part: v.pos.Part + 1}
 		if v.pos = at; at.Part < len(v.files) {

@@ -87,7 +87,7 @@ func (s *Service) round(ctx context.Context) (worked bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	all, ctx := supervise.WithContext(ctx)
+	all := supervise.NewGroup() // one account's failure must not cancel the steps of others
 	all.SetLimit(atOnce)
 	for _, j := range next {
 		all.Go(func() (err error) {
