@@ -19,6 +19,9 @@ const maxHeaders = 256
 // maxFormPairs is the number of parameters that a query request can have. RunInstances can need several hundred.
 const maxFormPairs = 20_000
 
+// maxCompressedPairs is that of a compressed request: PutMetricData has 1000 data with up to 30 dimensions.
+const maxCompressedPairs = 70_000
+
 // checkHeaders refuses a request with too many headers.
 func checkHeaders(r *http.Request) error {
 	if len(r.Header) > maxHeaders {
@@ -135,20 +138,43 @@ func peekForm(r *http.Request) url.Values {
 	return form
 }
 
+// parseForm is url.ParseQuery without its limit of 10,000 parameters.
+func parseForm(text string) (url.Values, error) {
+	const chunk = 5000
+	if strings.Count(text, "&") < chunk {
+		return url.ParseQuery(text)
+	}
+	form := url.Values{}
+	for pairs := range slices.Chunk(strings.Split(text, "&"), chunk) {
+		part, err := url.ParseQuery(strings.Join(pairs, "&"))
+		if err != nil {
+			return nil, err
+		}
+		for name, values := range part {
+			form[name] = append(form[name], values...)
+		}
+	}
+	return form, nil
+}
+
 // formOf returns the parameters of a query request from its URL and its body.
 func formOf(api *protocol.API, r *http.Request, body *sigv4.Body) (url.Values, error) {
 	raw, ok := body.Buffered()
 	if !ok || !api.TakesForm() || api.HasDocument(r) {
 		return nil, nil
 	}
+	sent, limit := len(raw), maxFormPairs
 	raw, err := api.Inflate(r, raw)
 	if err != nil {
 		return nil, err
 	}
-	if bytes.Count(raw, []byte{'&'}) > maxFormPairs {
-		return nil, protocol.Errorf(http.StatusRequestEntityTooLarge, "RequestEntityTooLarge", "The request has more than %d parameters.", maxFormPairs)
+	if len(raw) > sent {
+		limit = maxCompressedPairs
 	}
-	form, err := url.ParseQuery(string(raw))
+	if bytes.Count(raw, []byte{'&'}) > limit {
+		return nil, protocol.Errorf(http.StatusRequestEntityTooLarge, "RequestEntityTooLarge", "The request has more than %d parameters.", limit)
+	}
+	form, err := parseForm(string(raw))
 	if err != nil {
 		return nil, errMalformedForm()
 	}

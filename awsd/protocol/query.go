@@ -11,7 +11,7 @@ import (
 
 // Bounds on a query request. AWS's largest lists have a thousand elements of a few members.
 const (
-	maxParams = 20_000 // parameters of one request
+	maxParams = 70_000 // parameters of one request: PutMetricData has 1000 data with up to 30 dimensions
 	maxDepth  = 32     // segments of one name: shapes may hold themselves
 
 	maxMissing = 20 // names in one complaint
