@@ -75,7 +75,8 @@ func checkSteps(steps []types.StepAdjustment) error {
 	sorted := slices.Clone(steps)
 	order.By(sorted, func(a, b types.StepAdjustment) int { return cmp.Compare(lower(a), lower(b)) })
 	for i, x := range sorted {
-		if lower(x) >= upper(x) || i > 0 && lower(x) < upper(sorted[i-1]) {
+		if sum := aws.ToFloat64(x.MetricIntervalLowerBound) + aws.ToFloat64(x.MetricIntervalUpperBound); math.IsNaN(sum) ||
+			math.IsInf(sum, 0) || lower(x) >= upper(x) || i > 0 && lower(x) < upper(sorted[i-1]) {
 			return invalid("StepAdjustment intervals can't overlap, and each must have a lower bound that is less than its upper bound.")
 		}
 	}

@@ -49,7 +49,7 @@ var averages = map[types.MetricType]string{
 // checkTarget refuses configurations that cannot be followed.
 func checkTarget(t *types.TargetTrackingConfiguration) error {
 	switch {
-	case t == nil || t.TargetValue == nil || *t.TargetValue <= 0:
+	case t == nil || t.TargetValue == nil || !(*t.TargetValue > 0) || math.IsInf(*t.TargetValue, 0):
 		return invalid("TargetTrackingConfiguration must have a TargetValue above 0.")
 	case (t.PredefinedMetricSpecification == nil) == (t.CustomizedMetricSpecification == nil):
 		return invalid("Exactly one of PredefinedMetricSpecification or CustomizedMetricSpecification must be specified.")
@@ -139,8 +139,15 @@ func (s *Service) latest(ctx context.Context, a *alarm, aggregation string) (flo
 // values returns what queries find in the time up to now, the newest value first.
 func (s *Service) values(ctx context.Context, owner fsm.AccountID, queries []cwtypes.MetricDataQuery, within time.Duration) (out [][]float64, err error) {
 	now := s.cfg.Clock()
+	period := int64(60)
+	for _, q := range queries {
+		if q.MetricStat != nil {
+			period = max(period, int64(*q.MetricStat.Period))
+		}
+	}
+	start := time.Unix(now.Add(-within).Unix()/period*period, 0) // the same periods as an alarm's
 	for some := range slices.Chunk(queries, maxQueries) {
-		found, err := s.cfg.Metrics.GetMetricData(ctx, s.root(owner), &cloudwatch.GetMetricDataInput{StartTime: aws.Time(now.Add(-within)), EndTime: &now, MetricDataQueries: some})
+		found, err := s.cfg.Metrics.GetMetricData(ctx, s.root(owner), &cloudwatch.GetMetricDataInput{StartTime: &start, EndTime: &now, MetricDataQueries: some})
 		if err != nil {
 			return nil, err
 		}
@@ -321,5 +328,5 @@ func (s *Service) aim(ctx context.Context, g *fsm.ScalingGroup, members []fsm.Sc
 	if last > *t.TargetValue {
 		return max(g.Desired, int32(min(n, math.MaxInt32/2))), why, nil
 	}
-	return min(g.Desired, int32(n)), why, nil
+	return min(g.Desired, int32(max(n, 0))), why, nil
 }

@@ -2,11 +2,13 @@ package cloudwatch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
@@ -33,7 +35,7 @@ func (s *Service) change(ctx context.Context, choose func(*fsm.Draft) error) err
 
 // PutMetricAlarm creates an alarm on a metric, or replaces its definition. Its state stays, and its tags do.
 func (s *Service) PutMetricAlarm(ctx context.Context, c *principal.Caller, in *sdk.PutMetricAlarmInput) (*sdk.PutMetricAlarmOutput, error) {
-	if err := s.checkAlarm(c, in); err != nil {
+	if err := s.checkAlarm(ctx, c, in); err != nil {
 		return nil, err
 	}
 	tags, err := tagsOf(in.Tags)
@@ -98,7 +100,7 @@ func definitionOf(x fsm.Alarm) (out definition, err error) {
 }
 
 // checkAlarm refuses definitions that no alarm can have.
-func (s *Service) checkAlarm(c *principal.Caller, in *definition) error {
+func (s *Service) checkAlarm(ctx context.Context, c *principal.Caller, in *definition) error {
 	for name, given := range map[string]bool{
 		"EvaluationWindow": in.EvaluationWindow != nil, "WarmUpConfiguration": in.WarmUpConfiguration != nil, "EvaluationCriteria": in.EvaluationCriteria != nil,
 		"EvaluationInterval": in.EvaluationInterval != nil, "ActionConfiguration": in.ActionConfiguration != nil, "ThresholdMetricId": in.ThresholdMetricId != nil,
@@ -112,6 +114,8 @@ func (s *Service) checkAlarm(c *principal.Caller, in *definition) error {
 		return missing("EvaluationPeriods")
 	case in.Threshold == nil:
 		return missing("Threshold")
+	case math.IsNaN(*in.Threshold) || math.IsInf(*in.Threshold, 0):
+		return invalid("The value %v for parameter Threshold is invalid: give a finite number.", *in.Threshold)
 	case in.ComparisonOperator == "":
 		return missing("ComparisonOperator")
 	case operators[in.ComparisonOperator] == nil:
@@ -134,7 +138,8 @@ func (s *Service) checkAlarm(c *principal.Caller, in *definition) error {
 	if span := period * int64(*in.EvaluationPeriods); span > 7*86400 || period < 3600 && span > 86400 {
 		return bad("ValidationError", "The alarm must look at one day at most, or at seven if its period is an hour or longer.")
 	}
-	return nil
+	_, err = s.alarmSeries(ctx, c.Account, queries, span{}) // an empty range checks the expressions without data
+	return err
 }
 
 // queriesOf returns the queries behind an alarm. That of a plain alarm is one query.
@@ -184,7 +189,7 @@ func periodOf(queries []types.MetricDataQuery) int64 {
 			period = max(period, int64(aws.ToInt32(q.Period)))
 		}
 	}
-	return max(period, 1)
+	return cmp.Or(period, 60)
 }
 
 // DeleteAlarms deletes alarms. Names without an alarm make no difference if there is one with.

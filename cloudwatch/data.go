@@ -2,6 +2,7 @@ package cloudwatch
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -29,21 +30,23 @@ func (s *Service) GetMetricData(ctx context.Context, c *principal.Caller, in *sd
 	switch {
 	case len(in.MetricDataQueries) == 0:
 		return nil, missing("MetricDataQueries")
-	case len(in.MetricDataQueries) > maxQueries:
-		return nil, invalid("The collection MetricDataQueries must not have a size greater than %d.", maxQueries)
 	case !in.StartTime.Before(*in.EndTime):
 		return nil, invalid("The parameter StartTime must be less than the parameter EndTime.")
-	case most < 0 || most > maxDatapoints:
+	case most < 0:
 		return nil, invalid("The value %d for parameter MaxDatapoints is invalid: it must be from 1 to %d.", most, maxDatapoints)
 	}
-	if most == 0 {
+	if most == 0 || most > maxDatapoints {
 		most = maxDatapoints
 	}
 	if err := checkQueries(c.Account, in.MetricDataQueries); err != nil {
 		return nil, err
 	}
 	w := span{from: in.StartTime.Unix(), to: in.EndTime.Unix()}
-	found, err := s.evaluate(ctx, c.Account, in.MetricDataQueries, w)
+	e := s.newEvaluation(ctx, c.Account, in.MetricDataQueries, w)
+	if err := e.setZone(in.LabelOptions); err != nil {
+		return nil, err
+	}
+	found, err := e.results()
 	if err != nil {
 		return nil, err
 	}
@@ -54,11 +57,21 @@ func (s *Service) GetMetricData(ctx context.Context, c *principal.Caller, in *sd
 		}
 	}
 	page, next, err := cutResults(found, aws.ToString(in.NextToken), most)
-	return &sdk.GetMetricDataOutput{MetricDataResults: page, NextToken: next, Messages: []types.MessageData{}}, err
+	out := &sdk.GetMetricDataOutput{MetricDataResults: page, NextToken: next, Messages: []types.MessageData{}}
+	if e.truncated {
+		out.Messages = append(out.Messages, types.MessageData{
+			Code:  aws.String("MaxMetricsExceeded"),
+			Value: aws.String(fmt.Sprintf("A search matches more than %d metrics: narrow it.", maxSeries)),
+		})
+	}
+	return out, err
 }
 
 // checkQueries refuses queries that cannot be answered, whatever was measured.
 func checkQueries(account string, queries []types.MetricDataQuery) error {
+	if len(queries) > maxQueries {
+		return invalid("The collection MetricDataQueries must not have a size greater than %d.", maxQueries)
+	}
 	seen := map[string]bool{}
 	for _, q := range queries {
 		id := *q.Id
@@ -93,7 +106,8 @@ func cutResults(all []types.MetricDataResult, token string, most int) (page []ty
 		var errs [2]error
 		result, errs[0] = strconv.Atoi(a)
 		value, errs[1] = strconv.Atoi(b)
-		if errs[0] != nil || errs[1] != nil || result > len(all) || result < len(all) && value > len(all[result].Values) {
+		if errs[0] != nil || errs[1] != nil || min(result, value) < 0 ||
+			result > len(all) || result < len(all) && value > len(all[result].Values) {
 			return nil, nil, bad("InvalidNextToken", "The next token specified is invalid.")
 		}
 	}

@@ -24,7 +24,7 @@ func (s *Service) DescribeAlarms(ctx context.Context, c *principal.Caller, in *s
 	case len(in.AlarmNames) > 0 && in.AlarmNamePrefix != nil:
 		return nil, combination("The parameters AlarmNames and AlarmNamePrefix are mutually exclusive and you have specified more than one.")
 	case in.ChildrenOfAlarmName != nil || in.ParentsOfAlarmName != nil:
-		return nil, invalid("The parameter ChildrenOfAlarmName and ParentsOfAlarmName is not supported: there are no composite alarms.")
+		return out, nil // without composite alarms, no alarm has parents or children
 	case len(in.AlarmTypes) > 0 && !slices.Contains(in.AlarmTypes, types.AlarmTypeMetricAlarm):
 		return out, nil
 	}

@@ -2,8 +2,8 @@ package cloudwatch
 
 import (
 	"context"
+	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
 
 	"hive/awsd/protocol"
@@ -14,7 +14,8 @@ import (
 type series struct {
 	label   string
 	period  int64
-	samples []sample // in order of time
+	samples []sample          // in order of time
+	source  *types.MetricStat // nil if it is not derived from one metric
 }
 
 // value is what an expression is worth: a number, or several series. A single one stands for itself in arithmetic.
@@ -27,25 +28,41 @@ type value struct {
 
 func scalar(f float64) value { return value{number: f, scalar: true} }
 
+func single(x series) value { return value{series: []series{x}} }
+
 // evaluation answers the queries of one request. Each is evaluated once, when it is first needed.
 type evaluation struct {
 	*Service
-	ctx     context.Context //nolint:containedctx // of the request that it is for
-	account string
-	span    span
-	queries []types.MetricDataQuery
-	done    map[string]value
-	begun   map[string]bool
-	partial bool // a node was missing
-	work    int  // samples that were looked at
+	ctx           context.Context //nolint:containedctx // of the request that it is for
+	account       string
+	span          span
+	queries       []types.MetricDataQuery
+	done          map[string]value
+	begun         map[string]bool
+	listings      map[string][]points.Listed // by namespace
+	longestPeriod int64                      // of the queries
+	now           time.Time
+	zone          *time.Location // of times in labels
+
+	partial          bool // a node was missing
+	truncated        bool // a search has found more than maxSeries metrics
+	work, searchWork int64
+	totalDepth       int
 }
 
-// evaluate answers queries in order. Those with ReturnData false are only for others.
-func (s *Service) evaluate(ctx context.Context, account string, queries []types.MetricDataQuery, w span) ([]types.MetricDataResult, error) {
-	e := &evaluation{Service: s, ctx: ctx, account: account, span: w, queries: queries, done: map[string]value{}, begun: map[string]bool{}}
-	out := []types.MetricDataResult{}
-	for i := range queries {
-		q := &queries[i]
+func (s *Service) newEvaluation(ctx context.Context, account string, all []types.MetricDataQuery, w span) *evaluation {
+	return &evaluation{
+		Service: s, ctx: ctx, account: account, span: w, queries: all, now: s.cfg.Clock(), zone: time.UTC,
+		done: map[string]value{}, begun: map[string]bool{}, listings: map[string][]points.Listed{},
+		longestPeriod: periodOf(all),
+	}
+}
+
+// results answers the queries in order. Those with ReturnData false are only for others.
+func (e *evaluation) results() ([]types.MetricDataResult, error) {
+	out, size := []types.MetricDataResult{}, int64(0)
+	for i := range e.queries {
+		q := &e.queries[i]
 		if q.ReturnData != nil && !*q.ReturnData {
 			continue
 		}
@@ -56,56 +73,18 @@ func (s *Service) evaluate(ctx context.Context, account string, queries []types.
 		if v.scalar {
 			return nil, expressionError(*q.Id, "the result is a number, and must be a time series: TIME_SERIES makes one of it")
 		}
+		if size += v.size() + resultCost*int64(len(v.series)); size > maxWork { // many queries can return one value
+			return nil, tooManyDatapoints()
+		}
 		for _, x := range v.series {
-			out = append(out, resultOf(*q.Id, labelOf(q, x, len(v.series)), x.samples, e.partial))
+			out = append(out, resultOf(*q.Id, e.label(q, v, x), x.samples, e.partial))
 		}
 	}
 	return out, nil
 }
 
-func labelOf(q *types.MetricDataQuery, x series, of int) string {
-	switch label := aws.ToString(q.Label); {
-	case label == "" && (q.Expression == nil || of > 1):
-		return x.label
-	case label == "":
-		return *q.Id
-	case of > 1:
-		return label + " " + x.label
-	default:
-		return label
-	}
-}
-
 func expressionError(id, format string, args ...any) *protocol.Error {
 	return bad("ValidationError", "Error in expression '%s': "+format, append([]any{id}, args...)...)
-}
-
-const (
-	maxWork   = 20 * maxDatapoints // samples that one request can have looked at
-	maxSeries = 500                // of one value
-)
-
-// spend counts samples, and refuses a request that has too many looked at.
-func (e *evaluation) spend(samples int) error {
-	if e.work += samples; e.work > maxWork {
-		return invalid("The collection MetricDataQueries must have fewer data points: ask for a shorter time, or a longer Period.")
-	}
-	return nil
-}
-
-// bounded counts the samples of a value that was computed.
-func (e *evaluation) bounded(v value, err error) (value, error) {
-	if err != nil {
-		return v, err
-	}
-	if len(v.series) > maxSeries {
-		return value{}, invalid("The collection MetricDataQueries must not have an array of more than %d time series.", maxSeries)
-	}
-	samples := 1
-	for _, x := range v.series {
-		samples += len(x.samples)
-	}
-	return v, e.spend(samples)
 }
 
 // query evaluates the query of an id.
@@ -127,7 +106,7 @@ func (e *evaluation) query(id string) (value, error) {
 		if q.MetricStat != nil {
 			v, err = e.metric(q.MetricStat)
 		} else {
-			v, err = e.expression(id, *q.Expression)
+			v, err = e.expression(q)
 		}
 		e.done[id] = v
 		return v, err
@@ -135,12 +114,33 @@ func (e *evaluation) query(id string) (value, error) {
 	return value{}, expressionError(id, "there is no query with this id")
 }
 
+// start returns the start of the first period: the request's, rounded down. Older ranges are rounded further if the
+// period allows it, so that they are read at a resolution that the store keeps even when it is full.
+func (e *evaluation) start(period int64) int64 {
+	from := time.Unix(e.span.from, 0)
+	start, step := roundStart(from, e.now), int64(60)
+	switch age := e.now.Sub(from); {
+	case period < 60:
+		start, step = e.span.from, period
+	case period%3600 == 0 && age > 72*time.Hour:
+		step = 3600
+	case period%300 == 0 && age > 3*time.Hour:
+		step = 300
+	}
+	return start - start%step
+}
+
 func (e *evaluation) metric(m *types.MetricStat) (value, error) {
-	since := max(e.span.from, e.cfg.Clock().Add(-points.Kept).Unix())
-	if err := e.spend(int(max(e.span.to-since, 0) / int64(*m.Period))); err != nil {
+	period := int64(*m.Period)
+	stored := min(e.span.to, e.now.Add(newest).Unix()) - max(e.span.from, e.now.Add(-points.Kept).Unix())
+	if err := e.spend(resultCost + max(stored, 0)/period); err != nil {
 		return value{}, err
 	}
-	samples, partial, err := e.samples(e.ctx, e.account, m, e.span)
+	start := e.start(period)
+	samples, partial, err := e.samples(e.ctx, e.account, m, span{start, e.span.to, start})
+	if err != nil {
+		return value{}, err
+	}
 	e.partial = e.partial || partial
-	return value{series: []series{{*m.Metric.MetricName, int64(*m.Period), samples}}}, err
+	return single(series{*m.Metric.MetricName, period, samples, m}), nil
 }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"sort"
 	"strings"
+	"time"
 )
 
 // each has the functions of single numbers.
@@ -16,6 +16,7 @@ var eachNumber = map[string]func(float64) float64{
 // summaries make one number of many. They summarise one series, or several for each moment.
 var summaries = map[string]func([]float64) float64{
 	"AVG": func(all []float64) float64 { return sum(all) / float64(len(all)) }, "SUM": sum, "MAX": slices.Max[[]float64], "MIN": slices.Min[[]float64],
+	"DATAPOINT_COUNT": func(all []float64) float64 { return float64(len(all)) },
 	"STDDEV": func(all []float64) float64 {
 		mean, squares := sum(all)/float64(len(all)), 0.0
 		for _, f := range all {
@@ -43,7 +44,7 @@ var changes = map[string]func(series) series{
 		total, out := 0.0, make([]sample, 0, len(x.samples))
 		for _, s := range x.samples {
 			total += s.value
-			out = append(out, sample{s.time, total})
+			out = appendFinite(out, s.time, total)
 		}
 		x.samples = out
 		return x
@@ -52,7 +53,7 @@ var changes = map[string]func(series) series{
 
 // steps computes a value of each two neighbours.
 func (x series) steps(f func(a, b sample) float64) series {
-	var out []sample
+	out := make([]sample, 0, len(x.samples))
 	for i := 1; i < len(x.samples); i++ {
 		out = appendFinite(out, x.samples[i].time, f(x.samples[i-1], x.samples[i]))
 	}
@@ -65,163 +66,187 @@ func (p *parser) call(name string) (value, error) {
 	switch name {
 	case "SEARCH":
 		return p.search()
-	case "FILL", "SORT":
-		return p.withWord(name)
+	case "FILL":
+		return p.fill()
+	case "SORT":
+		return p.sort()
 	case "METRICS":
 		return p.metrics()
 	}
 	args, err := p.list(")")
-	if err != nil {
+	switch {
+	case err != nil:
+		return value{}, err
+	case name == "IF" && (len(args) == 2 || len(args) == 3):
+		return p.choose(args)
+	case name == "SLICE" && (len(args) == 2 || len(args) == 3):
+		return p.slice(args)
+	case summaries[name] != nil && len(args) > 1: // AVG(m1,m2) is AVG([m1,m2])
+		if args[0], err = p.array(args); err != nil {
+			return value{}, err
+		}
+	case len(args) != 1:
+		return value{}, p.fail("the function %s does not exist here, or not with %d arguments", name, len(args))
+	}
+	return p.apply(name, args[0])
+}
+
+// apply applies a function of one argument.
+func (p *parser) apply(name string, x value) (value, error) {
+	if err := p.spend(x.size()); err != nil {
 		return value{}, err
 	}
-	if name == "IF" && (len(args) == 2 || len(args) == 3) {
-		return p.choose(args)
-	}
-	if name == "SLICE" && (len(args) == 2 || len(args) == 3) {
-		return p.slice(args)
-	}
-	if len(args) != 1 {
-		if summaries[name] != nil && len(args) > 1 { // AVG(m1,m2) is AVG([m1,m2])
-			args = []value{joined(args)}
-		} else {
-			return value{}, p.fail("the function %s does not exist here, or not with %d arguments", name, len(args))
-		}
-	}
-	x := args[0]
 	switch {
 	case eachNumber[name] != nil:
 		return x.each(eachNumber[name]), nil
-	case changes[name] != nil && !x.scalar:
+	case name == "TIME_SERIES" && x.scalar:
+		return p.constant(x.number)
+	case x.scalar: // the others need series
+	case changes[name] != nil:
 		return x.mapped(changes[name]), nil
-	case summaries[name] != nil && !x.scalar:
-		return summarise(x, summaries[name]), nil
-	case name == "FIRST" && len(x.series) > 0:
-		return value{series: x.series[:1]}, nil
-	case name == "LAST" && len(x.series) > 0:
-		return value{series: x.series[len(x.series)-1:]}, nil
-	case name == "METRIC_COUNT" && !x.scalar:
+	case summaries[name] != nil && x.all:
+		return single(p.aggregate(name, x.series)), nil
+	case summaries[name] != nil:
+		return scalar(x.series[0].summary(name)), nil
+	case dateParts[name] != nil:
+		return p.dense(x, func(_ series, t int64) float64 { return float64(dateParts[name](time.Unix(t, 0).UTC())) })
+	case (name == "FIRST" || name == "LAST") && len(x.series) == 0:
+		return single(p.empty()), nil
+	case name == "FIRST":
+		return single(x.series[0]), nil
+	case name == "LAST":
+		return single(x.series[len(x.series)-1]), nil
+	case name == "METRIC_COUNT":
 		return scalar(float64(len(x.series))), nil
 	case name == "PERIOD" && len(x.series) == 1:
 		return scalar(float64(x.series[0].period)), nil
-	case name == "REMOVE_EMPTY" && !x.scalar:
-		return value{all: true, series: slices.DeleteFunc(slices.Clone(x.series), func(s series) bool { return len(s.samples) == 0 })}, nil
-	case name == "TIME_SERIES" && x.scalar:
-		period := periodOf(p.queries)
-		if period < 60 {
-			period = 60
-		}
-		return value{series: []series{p.timeline(period, func(int64) (float64, bool) { return x.number, true })}}, nil
+	case name == "REMOVE_EMPTY":
+		isEmpty := func(s series) bool { return len(s.samples) == 0 }
+		return value{all: true, series: slices.DeleteFunc(slices.Clone(x.series), isEmpty)}, nil
 	}
 	return value{}, p.fail("the function %s does not exist here, or not for this argument", name)
 }
 
-// timeline makes a series with a sample for each period of the request.
-func (p *parser) timeline(period int64, at func(int64) (float64, bool)) series {
-	out := series{label: p.id, period: period}
-	for t := p.span.from - p.span.from%period; t < p.span.to && len(out.samples) < maxDatapoints; t += period {
-		if f, ok := at(t); ok {
-			out.samples = append(out.samples, sample{t, f})
+// summary reduces a series to a number. That is NaN if it is not defined without values.
+func (x series) summary(name string) float64 {
+	if len(x.samples) == 0 && name != "SUM" && name != "DATAPOINT_COUNT" {
+		return math.NaN()
+	}
+	all := make([]float64, len(x.samples))
+	for i, s := range x.samples {
+		all[i] = s.value
+	}
+	return summaries[name](all)
+}
+
+// aggregate reduces an array to one series, with a value wherever one of its series has one.
+func (p *parser) aggregate(name string, array []series) series {
+	if len(array) == 0 {
+		return p.empty()
+	}
+	out, all := series{label: p.id}, make([]sample, 0, value{series: array}.size())
+	for _, x := range array {
+		out.period, all = max(out.period, x.period), append(all, x.samples...)
+	}
+	slices.SortFunc(all, func(a, b sample) int { return cmp.Compare(a.time, b.time) })
+	out.samples = all[:0] // it never overtakes the loop
+	var values []float64
+	for i, s := range all {
+		if values = append(values, s.value); i+1 < len(all) && all[i+1].time == s.time {
+			continue
 		}
+		result := summaries[name](values)
+		if name == "AVG" { // missing values count as 0
+			result = sum(values) / float64(len(array))
+		}
+		out.samples, values = appendFinite(out.samples, s.time, result), values[:0]
 	}
 	return out
 }
 
-func summarise(x value, f func([]float64) float64) value {
-	if !x.all && len(x.series) == 1 { // one series: a number
-		var all []float64
-		for _, s := range x.series[0].samples {
-			all = append(all, s.value)
-		}
-		if len(all) == 0 {
-			return scalar(math.NaN())
-		}
-		return scalar(f(all))
-	}
-	moments := map[int64][]float64{}
-	out := series{}
-	for _, s := range x.series {
-		out.label, out.period = cmp.Or(out.label, s.label), max(out.period, s.period)
-		for _, v := range s.samples {
-			moments[v.time] = append(moments[v.time], v.value)
-		}
-	}
-	for at, all := range moments {
-		out.samples = appendFinite(out.samples, at, f(all))
-	}
-	slices.SortFunc(out.samples, func(a, b sample) int { return cmp.Compare(a.time, b.time) })
-	return value{series: []series{out}}
-}
-
-// choose is IF(condition, a, b). Without b, moments at which the condition fails have no sample.
+// choose is IF(condition, a, b). A missing value of a counts as 0; a missing value of b drops the point.
 func (p *parser) choose(args []value) (value, error) {
-	condition := args[0]
-	if condition.scalar {
-		switch {
-		case condition.number != 0:
-			return args[1], nil
-		case len(args) == 3:
-			return args[2], nil
-		}
-		return value{all: true}, nil
+	condition, yes, no := args[0], args[1], single(p.empty())
+	if len(args) == 3 {
+		no = args[2]
 	}
-	if len(condition.series) != 1 {
-		return value{}, p.fail("the condition of IF must be a number or one time series")
+	switch {
+	case condition.scalar && condition.number != 0 && !math.IsNaN(condition.number):
+		return yes, nil
+	case condition.scalar:
+		return no, nil
+	case max(len(condition.series), len(yes.series), len(no.series)) > 1:
+		return value{}, p.fail("each argument of IF must be a number or one time series")
 	}
-	at := func(v value) func(int64) (float64, bool) {
-		if v.scalar {
-			return func(int64) (float64, bool) { return v.number, true }
-		}
-		have := map[int64]float64{}
-		if len(v.series) == 1 {
-			for _, s := range v.series[0].samples {
-				have[s.time] = s.value
+	if err := p.spend(condition.size()); err != nil {
+		return value{}, err
+	}
+	return condition.mapped(func(x series) series {
+		out := series{label: p.id, period: x.period, samples: make([]sample, 0, len(x.samples))}
+		for _, s := range x.samples {
+			if s.value != 0 {
+				f, _ := yes.at(s.time)
+				out.samples = appendFinite(out.samples, s.time, f)
+			} else if f, ok := no.at(s.time); ok {
+				out.samples = appendFinite(out.samples, s.time, f)
 			}
 		}
-		return func(t int64) (float64, bool) { f, ok := have[t]; return f, ok }
-	}
-	yes, no := at(args[1]), func(int64) (float64, bool) { return 0, false }
-	if len(args) == 3 {
-		no = at(args[2])
-	}
-	out := series{label: p.id, period: condition.series[0].period}
-	for _, s := range condition.series[0].samples {
-		pick := no
-		if s.value != 0 {
-			pick = yes
-		}
-		if f, ok := pick(s.time); ok {
-			out.samples = append(out.samples, sample{s.time, f})
-		}
-	}
-	return value{series: []series{out}}, nil
+		return out
+	}), nil
 }
 
-// slice is SLICE(array, from, to).
+// slice is SLICE(array, from[, to]). Indexes outside the array are clamped.
 func (p *parser) slice(args []value) (value, error) {
-	if !args[1].scalar || len(args) == 3 && !args[2].scalar {
-		return value{}, p.fail("SLICE needs an array and numbers")
+	array := args[0].series
+	bounds := [2]int{0, len(array)}
+	for i, index := range args[1:] {
+		if args[0].scalar || !index.scalar || math.IsNaN(index.number) {
+			return value{}, p.fail("a part of an array is selected by numbers, and a metric without data gives none")
+		}
+		bounds[i] = int(min(max(index.number, 0), float64(len(array))))
 	}
-	x, from := args[0], int(max(args[1].number, 0))
-	if from >= len(x.series) {
-		return value{all: true}, nil
+	return value{all: true, series: array[bounds[0]:max(bounds[0], bounds[1])]}, nil
+}
+
+// sort is SORT(array, AVG | MIN | MAX | SUM, ASC | DESC[, limit]). Series without a rank come last.
+func (p *parser) sort() (value, error) {
+	x, err := p.binary(0)
+	if err != nil {
+		return x, err
 	}
-	if len(args) == 2 {
-		return value{series: x.series[from : from+1]}, nil
+	commas, by := p.accept(","), strings.ToUpper(p.take())
+	commas = p.accept(",") && commas
+	sign, limit := map[string]float64{"ASC": -1, "DESC": 1}[strings.ToUpper(p.take())], scalar(maxSeries)
+	if p.accept(",") {
+		if limit, err = p.binary(0); err != nil {
+			return limit, err
+		}
 	}
-	to := min(int(args[2].number), len(x.series))
-	return value{all: true, series: x.series[from:max(to, from)]}, nil
+	if !p.accept(")") || !commas || x.scalar || summaries[by] == nil || sign == 0 {
+		return value{}, p.fail("SORT needs an array, a function and an order: SORT(METRICS(), AVG, DESC)")
+	}
+	if err := p.spend(x.size()); err != nil {
+		return value{}, err
+	}
+	ranks, order := make([]float64, len(x.series)), make([]int, len(x.series))
+	for i, s := range x.series {
+		ranks[i], order[i] = sign*s.summary(by), i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(ranks[b], ranks[a]) })
+	sorted := make([]series, len(order))
+	for i, from := range order {
+		sorted[i] = x.series[from]
+	}
+	return p.slice([]value{{series: sorted}, scalar(0), limit})
 }
 
 // metrics is METRICS(): all queries of metrics, or those whose ids have a text.
 func (p *parser) metrics() (value, error) {
-	with := ""
-	if t := p.next(); t != "" && t[0] == '\'' || t != "" && t[0] == '"' {
-		with = p.take()[1:]
-	}
+	with, _ := p.quoted()
 	if p.take() != ")" {
 		return value{}, p.fail("METRICS takes one text at most")
 	}
-	out := value{all: true}
+	var all []value
 	for _, q := range p.queries {
 		if q.MetricStat == nil || !strings.Contains(*q.Id, with) {
 			continue
@@ -230,79 +255,7 @@ func (p *parser) metrics() (value, error) {
 		if err != nil {
 			return v, err
 		}
-		out.series = append(out.series, v.series...)
+		all = append(all, v)
 	}
-	return out, nil
-}
-
-// withWord reads FILL(m, 0 | REPEAT | LINEAR) and SORT(array, AVG | MIN | MAX | SUM, ASC | DESC[, number]).
-func (p *parser) withWord(name string) (value, error) {
-	x, err := p.binary(0)
-	if err != nil {
-		return x, err
-	}
-	var words []string
-	for p.next() == "," {
-		p.take()
-		word := strings.ToUpper(p.take())
-		if word == "-" {
-			word += p.take()
-		}
-		words = append(words, word)
-	}
-	if p.take() != ")" || len(words) == 0 || x.scalar {
-		return value{}, p.fail("%s cannot be read", name)
-	}
-	if name == "FILL" && len(words) == 1 {
-		return p.fill(x, words[0])
-	}
-	by := summaries[words[0]]
-	if name != "SORT" || by == nil || len(words) < 2 || words[1] != "ASC" && words[1] != "DESC" {
-		return value{}, p.fail("%s cannot be read", name)
-	}
-	rank := func(s series) float64 { return summarise(value{series: []series{s}}, by).number }
-	out := slices.Clone(x.series)
-	sort.SliceStable(out, func(i, j int) bool {
-		if words[1] == "DESC" {
-			return rank(out[i]) > rank(out[j])
-		}
-		return rank(out[i]) < rank(out[j])
-	})
-	if len(words) == 3 {
-		most, err := parseNumber(words[2])
-		if err != nil {
-			return value{}, p.fail("%s is no number", words[2])
-		}
-		out = out[:min(max(int(most), 0), len(out))]
-	}
-	return value{all: true, series: out}, nil
-}
-
-func (p *parser) fill(x value, with string) (value, error) {
-	number, err := parseNumber(with)
-	if err != nil && with != "REPEAT" && with != "LINEAR" {
-		return value{}, p.fail("FILL needs a number, REPEAT or LINEAR")
-	}
-	return x.mapped(func(s series) series {
-		i, have := 0, s.samples
-		filled := p.timeline(max(s.period, 1), func(t int64) (float64, bool) {
-			for i < len(have) && have[i].time < t {
-				i++
-			}
-			switch {
-			case i < len(have) && have[i].time == t:
-				return have[i].value, true
-			case err == nil:
-				return number, true
-			case i == 0 || with == "LINEAR" && i == len(have):
-				return 0, false
-			case with == "REPEAT":
-				return have[i-1].value, true
-			}
-			a, b := have[i-1], have[i]
-			return a.value + (b.value-a.value)*float64(t-a.time)/float64(b.time-a.time), true
-		})
-		filled.label = s.label
-		return filled
-	}), nil
+	return p.array(all)
 }

@@ -48,6 +48,9 @@ func (s *Service) ListMetrics(ctx context.Context, c *principal.Caller, in *sdk.
 	out := &sdk.ListMetricsOutput{NextToken: next, Metrics: []types.Metric{}}
 	for _, x := range rows {
 		out.Metrics = append(out.Metrics, metricOf(x.Series))
+		if aws.ToBool(in.IncludeLinkedAccounts) {
+			out.OwningAccounts = append(out.OwningAccounts, c.Account)
+		}
 	}
 	return out, nil
 }

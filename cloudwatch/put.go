@@ -21,6 +21,7 @@ import (
 const (
 	maxDatums     = 1000
 	maxDimensions = 30
+	maxEntities   = 2
 	maxValues     = 150 // different ones of a datum
 	oldest        = 14 * 24 * time.Hour
 	newest        = 2 * time.Hour
@@ -36,24 +37,15 @@ func (s *Service) PutMetricData(ctx context.Context, c *principal.Caller, in *sd
 		return nil, invalid("The value AWS/ for parameter Namespace is invalid.")
 	case !printable(namespace):
 		return nil, invalid("The value for parameter Namespace must have only printable ASCII characters, and one that is no space.")
-	case len(in.EntityMetricData) > 0:
-		return nil, invalid("The parameter EntityMetricData is not supported: give the data in MetricData.")
-	case len(in.MetricData) == 0:
-		return nil, missing("MetricData")
-	case len(in.MetricData) > maxDatums:
-		return nil, invalid("The collection MetricData must not have a size greater than %d.", maxDatums)
 	}
-	now := s.cfg.Clock()
-	all := make([]points.Point, 0, len(in.MetricData))
-	for i := range in.MetricData {
-		p, err := pointOf(&in.MetricData[i], fmt.Sprintf("MetricData.member.%d.", i+1), now)
-		if err != nil {
-			return nil, err
-		}
-		p.Series.Account, p.Series.Namespace = c.Account, namespace
-		all = append(all, p)
+	all, err := pointsOf(in, s.cfg.Clock())
+	if err != nil {
+		return nil, err
 	}
-	err := s.cfg.Points.Put(ctx, all)
+	for i := range all {
+		all[i].Series.Account, all[i].Series.Namespace = c.Account, namespace
+	}
+	err = s.cfg.Points.Put(ctx, all)
 	switch {
 	case errors.Is(err, points.ErrTooMany):
 		return nil, bad("LimitExceeded", "The account has %d metrics with data of the last two weeks, which is as many as it can have.", points.MaxMetrics)
@@ -62,6 +54,50 @@ func (s *Service) PutMetricData(ctx context.Context, c *principal.Caller, in *sd
 		return nil, s.steps.Service.InDoubt
 	}
 	return &sdk.PutMetricDataOutput{}, err
+}
+
+// pointsOf checks the data of a request. Entities are not stored, because no operation returns them.
+func pointsOf(in *sdk.PutMetricDataInput, now time.Time) (all []points.Point, err error) {
+	if err := checkEntities(in); err != nil {
+		return nil, err
+	}
+	for i, group := range append([]types.EntityMetricData{{MetricData: in.MetricData}}, in.EntityMetricData...) {
+		if len(all)+len(group.MetricData) > maxDatums {
+			return nil, invalid("The collection MetricData must not have a size greater than %d.", maxDatums)
+		}
+		path := ""
+		if i > 0 {
+			path = fmt.Sprintf("EntityMetricData.member.%d.", i)
+		}
+		for j := range group.MetricData {
+			p, err := pointOf(&group.MetricData[j], fmt.Sprintf("%sMetricData.member.%d.", path, j+1), now)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, p)
+		}
+	}
+	if len(all) == 0 {
+		return nil, missing("MetricData")
+	}
+	return all, nil
+}
+
+func checkEntities(in *sdk.PutMetricDataInput) error {
+	switch {
+	case len(in.EntityMetricData) > 0 && in.StrictEntityValidation == nil:
+		return missing("StrictEntityValidation")
+	case !aws.ToBool(in.StrictEntityValidation):
+		return nil
+	case len(in.EntityMetricData) > maxEntities:
+		return invalid("The collection EntityMetricData must not have a size greater than %d.", maxEntities)
+	}
+	for i, x := range in.EntityMetricData {
+		if x.Entity == nil || x.Entity.KeyAttributes["Type"] == "" {
+			return missing(fmt.Sprintf("EntityMetricData.member.%d.Entity.KeyAttributes.Type", i+1))
+		}
+	}
+	return nil
 }
 
 // pointOf checks one datum. path is its place in the request.
@@ -96,35 +132,45 @@ func pointOf(d *types.MetricDatum, path string, now time.Time) (points.Point, er
 
 // setOf returns the samples of a datum, which has them in one of three forms.
 func setOf(d *types.MetricDatum, path string) (points.Set, error) {
-	forms := 0
-	for _, there := range []bool{d.Value != nil, d.StatisticValues != nil, d.Values != nil} {
-		if there {
-			forms++
-		}
-	}
-	switch {
-	case forms == 0:
+	switch several := d.StatisticValues != nil || len(d.Values) > 0; {
+	case d.Value == nil && !several:
 		return points.Set{}, bad("MissingParameter", "At least one of the parameters %sValue, %sValues and %sStatisticValues must be specified.", path, path, path)
-	case forms > 1:
+	case d.Value != nil && several:
 		return points.Set{}, combination("The parameters %sValue, %sValues and %sStatisticValues are mutually exclusive and you have specified more than one.", path, path, path)
 	case d.Value != nil:
 		if err := checkNumber(*d.Value, path+"Value"); err != nil {
 			return points.Set{}, err
 		}
 		return points.Sampled([]points.Value{{Value: *d.Value, Count: 1}}), nil
-	case d.StatisticValues != nil:
-		return statisticSet(d.StatisticValues, path+"StatisticValues.")
+	case d.StatisticValues == nil:
+		return valueSet(d, path)
 	}
-	if len(d.Values) == 0 || len(d.Values) > maxValues {
+	set, err := statisticSet(d.StatisticValues, path+"StatisticValues.")
+	if err != nil || len(d.Values) == 0 {
+		return set, err
+	}
+	// The CloudWatch agent sends exact statistics together with a histogram for percentiles.
+	histogram, err := valueSet(d, path)
+	for i := range histogram.Values {
+		v := &histogram.Values[i]
+		v.Value, v.Count = min(max(v.Value, set.Min), set.Max), v.Count*set.Count/histogram.Count
+	}
+	set.Values = histogram.Values
+	return set, err
+}
+
+// valueSet returns the samples in Values and Counts.
+func valueSet(d *types.MetricDatum, path string) (points.Set, error) {
+	if len(d.Values) > maxValues {
 		return points.Set{}, invalid("The collection %sValues must have from 1 to %d elements.", path, maxValues)
 	}
-	if d.Counts != nil && len(d.Counts) != len(d.Values) {
+	if len(d.Counts) > 0 && len(d.Counts) != len(d.Values) {
 		return points.Set{}, invalid("The parameters %sValues and %sCounts must have the same number of elements.", path, path)
 	}
 	values := make([]points.Value, 0, len(d.Values))
 	for i, v := range d.Values {
 		count := 1.0
-		if d.Counts != nil {
+		if len(d.Counts) > 0 {
 			count = d.Counts[i]
 		}
 		if err := checkNumber(v, fmt.Sprintf("%sValues.member.%d", path, i+1)); err != nil {

@@ -64,7 +64,7 @@ func TestStatisticsOfManySamples(t *testing.T) {
 	}
 	set := points.Sampled(all)
 	for name, want := range map[string]float64{
-		"Average": 50.5, "p0": 1, "p50": 50.5, "p100": 100, "IQM": 50.5, "TC(10:20)": 11, "TS(1:4)": 10, "PR(:25)": 25, "tm(0%:100%)": 50.5, "WM(2:99)": 50.5,
+		"Average": 50.5, "p0": 1, "p50": 50.5, "p100": 100, "IQM": 50.5, "TC(10:20)": 10, "TS(1:4)": 9, "PR(:25)": 25, "tm(0%:100%)": 50.5, "WM(2:99)": 50.5,
 	} {
 		if got, ok := statisticOf(name)(set); !ok || math.Abs(got-want) > 1e-9 {
 			t.Errorf("%s is %v, %t; want %v", name, got, ok, want)

@@ -58,22 +58,21 @@ func gcd(a, b int64) int64 {
 	for b != 0 {
 		a, b = b, a%b
 	}
-	return a
+	return max(a, -a)
 }
 
 // samples returns a statistic of a series in each period of a span, in order of time.
 func (s *Service) samples(ctx context.Context, account string, m *types.MetricStat, w span) (out []sample, partial bool, err error) {
 	series, err := seriesOf(account, m.Metric)
-	if err != nil {
+	if err != nil || w.from >= w.to {
 		return nil, false, err
 	}
 	period := int64(*m.Period)
-	w.from -= w.from % period // periods are whole
 	sets, partial, err := s.sets(ctx, series, m.Unit, w, period)
 	stat := statisticOf(*m.Stat)
 	for _, b := range sets {
 		if v, ok := stat(b.Set); ok {
-			out = append(out, sample{b.Time, v})
+			out = appendFinite(out, b.Time, v)
 		}
 	}
 	return out, partial, err

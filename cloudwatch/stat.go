@@ -93,7 +93,7 @@ func parseBounds(kind, text string) (bounds, bool) {
 			continue
 		}
 		f, err := strconv.ParseFloat(number, 64)
-		if err != nil || percent != b.percent || percent && (f < 0 || f > 100) {
+		if err != nil || math.Abs(f) > largest || percent != b.percent || percent && (f < 0 || f > 100) {
 			return b, false
 		}
 		*x.to = f
@@ -116,7 +116,7 @@ func trimmed(kind string, b bounds) statistic {
 		count, sum, winsorized := 0.0, 0.0, 0.0
 		for _, v := range s.Values {
 			winsorized += min(max(v.Value, low), high) * v.Count
-			if v.Value >= low && v.Value <= high {
+			if (v.Value > low || b.percent && v.Value == low) && v.Value <= high { // an absolute lower bound is exclusive
 				count, sum = count+v.Count, sum+v.Value*v.Count
 			}
 		}

@@ -1,12 +1,16 @@
 package cloudwatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
 
+	"hive/awsd/protocol"
 	"hive/cloudwatch/points"
 	"hive/fsm"
 	"hive/internal/supervise"
@@ -15,6 +19,9 @@ import (
 
 // lookEvery is the time between two looks at all alarms. One whose period is longer is evaluated once for each minute all the same.
 const lookEvery = 10 * time.Second
+
+// accountShare is the time that one account's alarms get in a pass, so that they cannot delay those of others.
+const accountShare = lookEvery
 
 // Run evaluates the alarms of all accounts where this node leads, and does their actions, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
@@ -47,14 +54,24 @@ func (s *Service) look(ctx context.Context, judged map[fsm.AlarmID]int64) {
 	if err != nil {
 		return // the state is closed
 	}
+	// Those that have waited longest come first, so that an account over its share still has all alarms evaluated.
+	slices.SortStableFunc(all, func(a, b fsm.Alarm) int {
+		return cmp.Compare(judged[a.ID]-a.Defined, judged[b.ID]-b.Defined)
+	})
+	spent := map[fsm.AccountID]time.Duration{}
 	for _, x := range all {
 		if ctx.Err() != nil {
 			return
 		}
+		if spent[x.Account] >= accountShare {
+			continue
+		}
+		started := s.cfg.Clock()
 		current := fsm.Alarms.Revision(s.cfg.Control, fsm.AlarmKey(x.Account, x.Name))
 		supervise.Do(ctx, supervise.Record("alarm", x.ARN(s.cfg.Region), x.Rev, current), func() {
 			s.handleAlarm(ctx, x, judged)
 		})
+		spent[x.Account] += s.cfg.Clock().Sub(started)
 	}
 }
 
@@ -103,18 +120,32 @@ func (s *Service) verdict(ctx context.Context, x fsm.Alarm) (verdict, error) {
 	period := periodOf(queries)
 	end := s.cfg.Clock().Unix()
 	end -= end % period
-	found, err := s.evaluate(ctx, string(x.Account), queries, span{from: end - period*int64(*d.EvaluationPeriods+more), to: end})
-	if err != nil {
+	window := span{from: end - period*int64(*d.EvaluationPeriods+more), to: end}
+	r, err := s.alarmSeries(ctx, string(x.Account), queries, window)
+	if refused, ok := errors.AsType[*protocol.Error](err); ok { // the alarm must not stay OK unnoticed
+		return verdict{state: stateUnknown, reason: fmt.Sprintf("Evaluation failed: %.900s", refused.Message)}, nil
+	}
+	if err != nil || r.StatusCode == types.StatusCodePartialData { // too few nodes answer to tell
 		return verdict{}, err
 	}
-	var samples []sample
-	for _, r := range found {
-		if r.StatusCode == types.StatusCodePartialData {
-			return verdict{}, nil // too few nodes answer to tell
-		}
-		for i, t := range r.Timestamps {
-			samples = append(samples, sample{t.Unix(), r.Values[i]})
-		}
+	samples := make([]sample, len(r.Values))
+	for i, t := range r.Timestamps {
+		samples[i] = sample{t.Unix(), r.Values[i]}
 	}
 	return judge(&d, samples, end, period), nil
+}
+
+// alarmSeries evaluates the one time series that an alarm watches.
+func (s *Service) alarmSeries(
+	ctx context.Context, account string, queries []types.MetricDataQuery, w span,
+) (out types.MetricDataResult, err error) {
+	found, err := s.newEvaluation(ctx, account, queries, w).results()
+	if err != nil || len(found) == 0 {
+		return out, err
+	}
+	if len(found) > 1 {
+		return out, bad("ValidationError", "The alarm must watch one time series, not %d: combine them, for example with MAX.",
+			len(found))
+	}
+	return found[0], nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"math"
 	"os"
 	"strings"
 	"time"
@@ -252,6 +253,7 @@ func (f *file) read(q ask) (out []row, err error) {
 		return nil, errRow
 	}
 	step := tiers[q.Level].seconds
+	q.From, q.To = max(q.From, 0), min(q.To, math.MaxUint32) // other times would wrap around in the keys
 	err = f.db.View(func(tx *bbolt.Tx) error {
 		cursor := tx.Bucket(rowsBucket).Cursor()
 		for _, series := range q.Series {

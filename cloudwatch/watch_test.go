@@ -1,0 +1,69 @@
+package cloudwatch
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/cloudwatch"
+	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
+
+	"hive/ec2/ec2test"
+	"hive/fsm"
+	"hive/internal/supervise"
+)
+
+func TestABrokenAlarmAffectsNoOther(t *testing.T) {
+	r, workers := newRig(t), supervise.New(slog.New(slog.DiscardHandler))
+	ctx := workers.Context(t.Context())
+	put := func(name, expression string) error {
+		_, err := r.alice.PutMetricAlarm(ctx, &sdk.PutMetricAlarmInput{
+			AlarmName: &name, EvaluationPeriods: aws.Int32(1), Threshold: aws.Float64(10),
+			ComparisonOperator: types.ComparisonOperatorGreaterThanThreshold,
+			Metrics: []types.MetricDataQuery{
+				metricQuery("never", "Errors", "a"), {Id: aws.String("e"), Expression: &expression},
+			},
+		})
+		return err
+	}
+	const good = "TIME_SERIES(500)+never"
+	for _, text := range []string{"never+", "missing", "[never,never]", "SUM(never)"} {
+		if err := put("refused", text); err == nil || !strings.Contains(err.Error(), "ValidationError") {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+	if err := errors.Join(put("a", good), put("b", good), put("c", good)); err != nil {
+		t.Fatal(err)
+	}
+	// No request can store these: a lacks its threshold, which panics, and b has an unknown function.
+	for name, word := range map[string]string{"a": `"Threshold`, "b": "TIME_SERIES"} {
+		r.write(func(d *fsm.Draft) {
+			key := fsm.AlarmKey(ec2test.AliceID, name)
+			x, _ := fsm.Alarms.Read(d, key)
+			x.State, x.Definition = stateOK, bytes.Replace(x.Definition, []byte(word), []byte(word+"X"), 1)
+			fsm.Alarms.Save(d, key, x)
+		})
+	}
+	check := func(quarantined int, want ...string) {
+		t.Helper()
+		r.look(ctx, map[fsm.AlarmID]int64{})
+		var got []string
+		r.View(func(v *fsm.View) {
+			for _, x := range fsm.Alarms.Scan(v, "") {
+				got = append(got, x.State)
+			}
+		})
+		if report := workers.Report(); !slices.Equal(got, want) || len(report.Quarantined) != quarantined {
+			t.Errorf("states %v, want %v; %+v", got, want, report)
+		}
+	}
+	check(1, stateOK, stateUnknown, stateAlarm)
+	if err := put("a", good); err != nil {
+		t.Fatal(err)
+	}
+	check(0, stateAlarm, stateUnknown, stateAlarm)
+}
