@@ -98,6 +98,15 @@ await flow(async (v) => {
 		await p.getByText(/not authorized|Access Denied/).waitFor();
 	});
 	await guest.context.close();
+	await step(v, 'removing a policy or an MFA device asks first', async () => {
+		await open(v, `/access/users/${user}`);
+		for (const name of ['Delete: no-secrets', 'Detach ReadOnlyAccess', /^Remove: arn:.*:mfa/]) {
+			await page.getByRole('button', { name }).click();
+			await page.getByRole('dialog').getByRole('button', { name: 'Remove', exact: true }).click();
+			await page.getByRole('dialog').waitFor({ state: 'detached' });
+			await page.getByRole('button', { name }).waitFor({ state: 'detached' });
+		}
+	});
 	await step(v, 'an account is made for a tenant', async () => {
 		await open(v, '/cluster?tab=accounts');
 		await page.getByRole('button', { name: 'New account' }).click();

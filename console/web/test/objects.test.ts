@@ -103,7 +103,60 @@ await flow(async (v) => {
 		await page.keyboard.insertText(JSON.stringify(policy));
 		await page.locator('.notice.warn').waitFor({ state: 'detached' });
 		await page.getByRole('button', { name: 'Save' }).click();
-		await page.getByRole('button', { name: /^Policy.*on$/ }).waitFor();
+		await page.getByRole('button', { name: /^Policy.*\. ?set$/ }).waitFor();
+	});
+	const setting = (name: string) => page.getByRole('button', { name: new RegExp(`^${name}`) });
+	const badge = (name: string, text: string) => setting(name).getByText(text, { exact: true }).waitFor();
+	const save = () => page.getByRole('button', { name: 'Save' }).click();
+	const answer = async (name: string) => {
+		await page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+		await page.getByRole('dialog').waitFor({ state: 'detached' });
+	};
+	await step(v, 'removing a protection asks first', async () => {
+		const block = 'Block public access';
+		await badge(block, 'on');
+		await setting(block).click();
+		await page.getByRole('button', { name: `Remove: ${block}` }).click();
+		await page.getByRole('dialog').getByText('can then make objects public').waitFor();
+		await accessible(v, 'the confirmation');
+		await shot(v, 'bucket-confirmation');
+		await answer('Cancel');
+		await badge(block, 'on');
+		await page.getByLabel('Ignore such lists').uncheck();
+		await save();
+		await answer('Save');
+		await badge(block, 'partial (3 of 4)');
+		await page.getByRole('button', { name: `Remove: ${block}` }).click();
+		await answer('Remove');
+		await badge(block, 'off');
+	});
+	await step(v, 'badges follow the content', async () => {
+		await badge('Who pays', 'bucket owner');
+		await badge('Ownership', 'ACLs disabled');
+		await badge('Versions', 'on');
+		await setting('Versions').click();
+		await page.getByLabel('State').selectOption('Suspended');
+		await save();
+		await answer('Save');
+		await badge('Versions', 'suspended');
+		await setting('Lifecycle').click();
+		await page.getByLabel('State').selectOption('Disabled');
+		await save();
+		await badge('Lifecycle', 'off');
+		await setting('Policy').click();
+		await page.getByRole('textbox', { name: 'Policy: JSON' }).click();
+		await page.keyboard.press('Control+a');
+		const Statement = [
+			{ Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: `arn:aws:s3:::${bucket}/*` },
+			{ Effect: 'Deny', Principal: '*', Action: 's3:GetBucketCORS', Resource: `arn:aws:s3:::${bucket}` },
+		];
+		await page.keyboard.insertText(JSON.stringify({ Version: '2012-10-17', Statement }));
+		await save();
+		await answer('Save');
+		await badge('Policy', 'public');
+		await badge('Access by web pages', 'unknown');
+		await setting('Policy').click();
+		await shot(v, 'bucket-settings');
 	});
 	await step(v, 'the commands tell what was done', async () => {
 		await page.getByRole('button', { name: /^Commands/ }).click();

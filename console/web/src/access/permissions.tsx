@@ -5,7 +5,7 @@ import { useAction, useLoad } from '../lib/load';
 import { path } from '../lib/router';
 import { access, words } from '../text';
 import { Button, Card, Failure } from '../ui/basic';
-import { Dialog } from '../ui/dialog';
+import { Dialog, useConfirm } from '../ui/dialog';
 import { Choice, Form, Text } from '../ui/form';
 import { JSONEditor } from '../ui/lazy';
 import { PolicyProblem, usePolicyCheck } from '../ui/policy';
@@ -30,6 +30,9 @@ export function Permissions({ of }: { of: Entity }) {
 		await what();
 		have.reload();
 	});
+	const [confirm, dialog] = useConfirm(have.reload);
+	const remove = (title: string, how: () => Promise<unknown>) =>
+		confirm({ title, action: words.remove, warning: access.policyWarning, act: how });
 	const { attached = [], inline: own = [] } = have.data ?? {};
 	return (
 		<Card
@@ -56,7 +59,7 @@ export function Permissions({ of }: { of: Entity }) {
 							class="icon-button"
 							disabled={act.busy}
 							aria-label={access.detach(p.name)}
-							onClick={() => void act.run(() => detach(of, p.arn))}
+							onClick={() => remove(access.detach(p.name), () => detach(of, p.arn))}
 						>
 							<Trash2 size={14} aria-hidden="true" />
 						</button>
@@ -76,13 +79,14 @@ export function Permissions({ of }: { of: Entity }) {
 							class="icon-button"
 							disabled={act.busy}
 							aria-label={`${words.delete}: ${name}`}
-							onClick={() => void act.run(() => deleteInline(of, name))}
+							onClick={() => remove(`${words.delete}: ${name}`, () => deleteInline(of, name))}
 						>
 							<Trash2 size={14} aria-hidden="true" />
 						</button>
 					</li>
 				))}
 			</ul>
+			{dialog}
 			{attaching && (
 				<AttachPolicy
 					close={() => setAttaching(false)}

@@ -7,7 +7,7 @@ import { useAction, useLoad } from '../lib/load';
 import { go, path } from '../lib/router';
 import { access, words } from '../text';
 import { Button, Card, Copied, Facts, Failure, Loading, Page, State } from '../ui/basic';
-import { Confirm, Dialog } from '../ui/dialog';
+import { Confirm, Dialog, useConfirm } from '../ui/dialog';
 import { Choice, Form, Text, Tick } from '../ui/form';
 import { TagEditor } from '../ui/tags';
 import { bare } from './entity';
@@ -126,14 +126,23 @@ interface PartProps {
 function Membership({ name, u, done }: PartProps) {
 	const others = u.allGroups.filter((g) => !u.groups.some((x) => x.GroupName === g.GroupName));
 	const [group, set] = useState('');
-	const act = useAction(async (op: 'iam/AddUserToGroup' | 'iam/RemoveUserFromGroup', GroupName: string) => {
-		await call(op, { GroupName, UserName: name });
+	const act = useAction(async (GroupName: string) => {
+		await call('iam/AddUserToGroup', { GroupName, UserName: name });
 		done();
 	});
+	const [confirm, dialog] = useConfirm(done);
+	const leave = (GroupName: string) =>
+		confirm({
+			title: access.leave(GroupName),
+			action: words.remove,
+			warning: access.groupWarning,
+			act: () => call('iam/RemoveUserFromGroup', { GroupName, UserName: name }),
+		});
 	const chosen = group || (others[0]?.GroupName ?? '');
 	return (
 		<Card title={access.memberOf}>
 			<Failure of={act.error} />
+			{dialog}
 			{u.groups.length === 0 && <p class="quiet">{words.none}</p>}
 			<ul class="plain-list">
 				{u.groups.map((g) => (
@@ -143,7 +152,7 @@ function Membership({ name, u, done }: PartProps) {
 							type="button"
 							class="icon-button"
 							aria-label={access.leave(g.GroupName ?? '')}
-							onClick={() => void act.run('iam/RemoveUserFromGroup', g.GroupName ?? '')}
+							onClick={() => leave(g.GroupName ?? '')}
 						>
 							<X size={14} aria-hidden="true" />
 						</button>
@@ -151,7 +160,7 @@ function Membership({ name, u, done }: PartProps) {
 				))}
 			</ul>
 			{others.length > 0 && (
-				<Form action={words.add} busy={act.busy} send={() => void act.run('iam/AddUserToGroup', chosen)}>
+				<Form action={words.add} busy={act.busy} send={() => void act.run(chosen)}>
 					<Choice label={access.join} value={chosen} set={set} options={others.map((g) => g.GroupName ?? '')} />
 				</Form>
 			)}
@@ -165,14 +174,18 @@ function Keys({ name, u, done }: PartProps) {
 		setMade((await call('iam/CreateAccessKey', { UserName: name })).AccessKey);
 		done();
 	});
-	const act = useAction(async (id: string, to: 'Active' | 'Inactive' | 'gone') => {
-		if (to === 'gone') {
-			await call('iam/DeleteAccessKey', { UserName: name, AccessKeyId: id });
-		} else {
-			await call('iam/UpdateAccessKey', { UserName: name, AccessKeyId: id, Status: to });
-		}
+	const act = useAction(async (AccessKeyId: string, Status: 'Active' | 'Inactive') => {
+		await call('iam/UpdateAccessKey', { UserName: name, AccessKeyId, Status });
 		done();
 	});
+	const [confirm, dialog] = useConfirm(done);
+	const erase = (AccessKeyId: string) =>
+		confirm({
+			title: `${words.delete}: ${AccessKeyId}`,
+			action: words.delete,
+			warning: access.keyWarning,
+			act: () => call('iam/DeleteAccessKey', { UserName: name, AccessKeyId }),
+		});
 	return (
 		<Card
 			title={access.keys}
@@ -183,6 +196,7 @@ function Keys({ name, u, done }: PartProps) {
 			}
 		>
 			<Failure of={make.error ?? act.error} />
+			{dialog}
 			{made && <NewKey of={made} />}
 			{u.keys.length === 0 && <p class="quiet">{words.none}</p>}
 			<ul class="plain-list stack">
@@ -198,7 +212,7 @@ function Keys({ name, u, done }: PartProps) {
 							type="button"
 							class="icon-button"
 							aria-label={`${words.delete}: ${k.AccessKeyId}`}
-							onClick={() => void act.run(k.AccessKeyId ?? '', 'gone')}
+							onClick={() => erase(k.AccessKeyId ?? '')}
 						>
 							<Trash2 size={14} aria-hidden="true" />
 						</button>
@@ -248,11 +262,17 @@ function SignIn({ name, u, done }: PartProps) {
 
 function Devices({ name, u, done }: PartProps) {
 	const [making, setMaking] = useState(false);
-	const take = useAction(async (SerialNumber: string) => {
-		await call('iam/DeactivateMFADevice', { UserName: name, SerialNumber });
-		await call('iam/DeleteVirtualMFADevice', { SerialNumber });
-		done();
-	});
+	const [confirm, dialog] = useConfirm(done);
+	const take = (SerialNumber: string) =>
+		confirm({
+			title: `${words.remove}: ${SerialNumber.split('/').pop()}`,
+			action: words.remove,
+			warning: access.mfaWarning,
+			act: async () => {
+				await call('iam/DeactivateMFADevice', { UserName: name, SerialNumber });
+				await call('iam/DeleteVirtualMFADevice', { SerialNumber });
+			},
+		});
 	return (
 		<Card
 			title={access.mfa}
@@ -262,7 +282,7 @@ function Devices({ name, u, done }: PartProps) {
 				</Button>
 			}
 		>
-			<Failure of={take.error} />
+			{dialog}
 			{u.mfa.length === 0 && <p class="quiet">{access.noMFA}</p>}
 			<ul class="plain-list">
 				{u.mfa.map((d) => (
@@ -272,7 +292,7 @@ function Devices({ name, u, done }: PartProps) {
 							type="button"
 							class="icon-button"
 							aria-label={`${words.remove}: ${d.SerialNumber}`}
-							onClick={() => void take.run(d.SerialNumber ?? '')}
+							onClick={() => take(d.SerialNumber ?? '')}
 						>
 							<Trash2 size={14} aria-hidden="true" />
 						</button>

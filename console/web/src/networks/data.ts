@@ -46,9 +46,7 @@ export function tableOf(n: Network, subnet: string | undefined) {
 	);
 }
 
-// leadsOut tells whether a subnet has a route to the internet.
+// leadsOut tells whether a subnet is public: it has a working route to an internet gateway, for any range.
 export function leadsOut(n: Network, subnet: string | undefined): boolean {
-	return (
-		tableOf(n, subnet)?.Routes?.some((r) => r.GatewayId?.startsWith('igw-') && r.DestinationCidrBlock === '0.0.0.0/0') ?? false
-	);
+	return tableOf(n, subnet)?.Routes?.some((r) => r.GatewayId?.startsWith('igw-') && r.State !== 'blackhole') ?? false;
 }

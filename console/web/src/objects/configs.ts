@@ -1,4 +1,4 @@
-import { attempt, call, session } from '../lib/api';
+import { ApiError, call, type In, type Op, type Out, session } from '../lib/api';
 import { objects } from '../text';
 import type { Doc, Part } from '../ui/docform';
 
@@ -16,6 +16,18 @@ export interface Config {
 }
 
 const as = (doc: unknown): Doc | undefined => (doc && Object.keys(doc).length > 0 ? (doc as Doc) : undefined);
+
+// read returns undefined if the bucket does not have the setting. Other refusals say nothing about the setting.
+async function read<K extends Op>(op: K, input: In<K>, signal: AbortSignal): Promise<Out<K> | undefined> {
+	try {
+		return await call(op, input, signal);
+	} catch (e) {
+		if (e instanceof ApiError && e.code !== 'NoSuchBucket' && /^NoSuch|NotFoundError$/.test(e.code)) {
+			return undefined;
+		}
+		throw e;
+	}
+}
 
 const ruleTarget: Part[] = [
 	{ at: 'ID', label: f.ruleName },
@@ -44,7 +56,7 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await attempt('s3/GetBucketVersioning', { Bucket }, signal)),
+		load: async (Bucket, signal) => as(await read('s3/GetBucketVersioning', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketVersioning', { Bucket, VersioningConfiguration: doc }),
 	},
 	{
@@ -70,7 +82,7 @@ export const configs: Config[] = [
 			},
 		],
 		load: async (Bucket, signal) =>
-			as((await attempt('s3/GetBucketEncryption', { Bucket }, signal))?.ServerSideEncryptionConfiguration),
+			as((await read('s3/GetBucketEncryption', { Bucket }, signal))?.ServerSideEncryptionConfiguration),
 		save: (Bucket, doc) => call('s3/PutBucketEncryption', { Bucket, ServerSideEncryptionConfiguration: doc as never }),
 		remove: (Bucket) => call('s3/DeleteBucketEncryption', { Bucket }),
 	},
@@ -84,7 +96,7 @@ export const configs: Config[] = [
 			{ at: 'RestrictPublicBuckets', label: f.restrict, kind: 'tick' },
 		],
 		load: async (Bucket, signal) =>
-			as((await attempt('s3/GetPublicAccessBlock', { Bucket }, signal))?.PublicAccessBlockConfiguration),
+			as((await read('s3/GetPublicAccessBlock', { Bucket }, signal))?.PublicAccessBlockConfiguration),
 		save: (Bucket, doc) => call('s3/PutPublicAccessBlock', { Bucket, PublicAccessBlockConfiguration: doc }),
 		remove: (Bucket) => call('s3/DeletePublicAccessBlock', { Bucket }),
 	},
@@ -110,7 +122,7 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as((await attempt('s3/GetBucketOwnershipControls', { Bucket }, signal))?.OwnershipControls),
+		load: async (Bucket, signal) => as((await read('s3/GetBucketOwnershipControls', { Bucket }, signal))?.OwnershipControls),
 		save: (Bucket, doc) => call('s3/PutBucketOwnershipControls', { Bucket, OwnershipControls: doc as never }),
 		remove: (Bucket) => call('s3/DeleteBucketOwnershipControls', { Bucket }),
 	},
@@ -130,7 +142,7 @@ export const configs: Config[] = [
 		},
 		parts: [],
 		load: async (Bucket, signal) => {
-			const text = (await attempt('s3/GetBucketPolicy', { Bucket }, signal))?.Policy;
+			const text = (await read('s3/GetBucketPolicy', { Bucket }, signal))?.Policy;
 			return text ? (JSON.parse(text) as Doc) : undefined;
 		},
 		save: (Bucket, doc) => call('s3/PutBucketPolicy', { Bucket, Policy: JSON.stringify(doc) }),
@@ -158,7 +170,7 @@ export const configs: Config[] = [
 			},
 		],
 		load: async (Bucket, signal) => {
-			const have = await attempt('s3/GetBucketLifecycleConfiguration', { Bucket }, signal);
+			const have = await read('s3/GetBucketLifecycleConfiguration', { Bucket }, signal);
 			return have?.Rules ? { Rules: have.Rules } : undefined;
 		},
 		save: (Bucket, doc) =>
@@ -183,7 +195,7 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await attempt('s3/GetBucketCors', { Bucket }, signal)),
+		load: async (Bucket, signal) => as(await read('s3/GetBucketCors', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketCors', { Bucket, CORSConfiguration: doc as never }),
 		remove: (Bucket) => call('s3/DeleteBucketCors', { Bucket }),
 	},
@@ -202,7 +214,7 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await attempt('s3/GetBucketTagging', { Bucket }, signal)),
+		load: async (Bucket, signal) => as(await read('s3/GetBucketTagging', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketTagging', { Bucket, Tagging: withValues(doc) as never }),
 		remove: (Bucket) => call('s3/DeleteBucketTagging', { Bucket }),
 	},
@@ -221,7 +233,7 @@ export const configs: Config[] = [
 			{ at: 'Rule.DefaultRetention.Days', label: f.days, kind: 'number' },
 		],
 		load: async (Bucket, signal) =>
-			as((await attempt('s3/GetObjectLockConfiguration', { Bucket }, signal))?.ObjectLockConfiguration),
+			as((await read('s3/GetObjectLockConfiguration', { Bucket }, signal))?.ObjectLockConfiguration),
 		save: (Bucket, doc) => call('s3/PutObjectLockConfiguration', { Bucket, ObjectLockConfiguration: doc }),
 	},
 	{
@@ -231,7 +243,7 @@ export const configs: Config[] = [
 			{ at: 'IndexDocument.Suffix', label: f.index },
 			{ at: 'ErrorDocument.Key', label: f.error },
 		],
-		load: async (Bucket, signal) => as(await attempt('s3/GetBucketWebsite', { Bucket }, signal)),
+		load: async (Bucket, signal) => as(await read('s3/GetBucketWebsite', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketWebsite', { Bucket, WebsiteConfiguration: doc as never }),
 		remove: (Bucket) => call('s3/DeleteBucketWebsite', { Bucket }),
 	},
@@ -242,7 +254,7 @@ export const configs: Config[] = [
 			{ at: 'LoggingEnabled.TargetBucket', label: f.target },
 			{ at: 'LoggingEnabled.TargetPrefix', label: f.targetPrefix },
 		],
-		load: async (Bucket, signal) => as(await attempt('s3/GetBucketLogging', { Bucket }, signal)),
+		load: async (Bucket, signal) => as(await read('s3/GetBucketLogging', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketLogging', { Bucket, BucketLoggingStatus: doc as never }),
 		remove: (Bucket) => call('s3/PutBucketLogging', { Bucket, BucketLoggingStatus: {} }),
 	},
@@ -252,7 +264,7 @@ export const configs: Config[] = [
 			QueueConfigurations: [{ Id: 'all', QueueArn: 'arn:aws:sqs:REGION:ACCOUNT:TARGET', Events: ['s3:ObjectCreated:*'] }],
 		},
 		parts: [],
-		load: async (Bucket, signal) => as(await attempt('s3/GetBucketNotificationConfiguration', { Bucket }, signal)),
+		load: async (Bucket, signal) => as(await read('s3/GetBucketNotificationConfiguration', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketNotificationConfiguration', { Bucket, NotificationConfiguration: doc }),
 		remove: (Bucket) => call('s3/PutBucketNotificationConfiguration', { Bucket, NotificationConfiguration: {} }),
 	},
@@ -272,7 +284,7 @@ export const configs: Config[] = [
 			],
 		},
 		parts: [],
-		load: async (Bucket, signal) => as((await attempt('s3/GetBucketReplication', { Bucket }, signal))?.ReplicationConfiguration),
+		load: async (Bucket, signal) => as((await read('s3/GetBucketReplication', { Bucket }, signal))?.ReplicationConfiguration),
 		save: (Bucket, doc) => call('s3/PutBucketReplication', { Bucket, ReplicationConfiguration: doc as never }),
 		remove: (Bucket) => call('s3/DeleteBucketReplication', { Bucket }),
 	},
@@ -289,7 +301,7 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await attempt('s3/GetBucketRequestPayment', { Bucket }, signal)),
+		load: async (Bucket, signal) => as(await read('s3/GetBucketRequestPayment', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketRequestPayment', { Bucket, RequestPaymentConfiguration: doc as never }),
 	},
 	{
@@ -305,7 +317,7 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await attempt('s3/GetBucketAccelerateConfiguration', { Bucket }, signal)),
+		load: async (Bucket, signal) => as(await read('s3/GetBucketAccelerateConfiguration', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketAccelerateConfiguration', { Bucket, AccelerateConfiguration: doc }),
 	},
 ];

@@ -6,7 +6,7 @@ import { bytes, time } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { objects, words } from '../text';
 import { Button, Copied, Facts, Failure, LinkButton, Loading } from '../ui/basic';
-import { Dialog } from '../ui/dialog';
+import { Dialog, useConfirm } from '../ui/dialog';
 import { Choice, Form, Text, Tick } from '../ui/form';
 import { TagEditor } from '../ui/tags';
 import { objectURL } from './upload';
@@ -215,10 +215,19 @@ function Lock({ of, mode, until, hold, done }: LockProps) {
 		await call('s3/PutObjectRetention', { ...of, Retention: { Mode: kind, RetainUntilDate: `${day}T00:00:00Z` } });
 		done();
 	});
-	const holding = useAction(async (on: boolean) => {
-		await call('s3/PutObjectLegalHold', { ...of, LegalHold: { Status: on ? 'ON' : 'OFF' } });
+	const setHold = (Status: 'ON' | 'OFF') => call('s3/PutObjectLegalHold', { ...of, LegalHold: { Status } });
+	const holding = useAction(async () => {
+		await setHold('ON');
 		done();
 	});
+	const [confirm, dialog] = useConfirm(done);
+	const release = () =>
+		confirm({
+			title: objects.forget(objects.hold),
+			action: words.remove,
+			warning: objects.holdWarning,
+			act: () => setHold('OFF'),
+		});
 	return (
 		<fieldset>
 			<legend>{objects.lock}</legend>
@@ -227,9 +236,10 @@ function Lock({ of, mode, until, hold, done }: LockProps) {
 				hint={objects.holdHint}
 				value={hold}
 				disabled={holding.busy}
-				set={(on) => void holding.run(on)}
+				set={(on) => (on ? void holding.run() : release())}
 			/>
 			<Failure of={holding.error} />
+			{dialog}
 			<Form action={words.save} busy={keep.busy} error={keep.error} send={() => void keep.run()}>
 				<Choice
 					label={objects.mode}

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { message } from '../lib/api';
 import { words } from '../text';
 
-type Tone = 'good' | 'bad' | 'warn' | 'busy' | 'plain';
+export type Tone = 'good' | 'bad' | 'warn' | 'busy' | 'plain';
 
 interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement>, 'icon'> {
 	kind?: 'main' | 'plain' | 'danger' | 'quiet';
@@ -71,6 +71,7 @@ const tones: Record<string, Tone> = {
 	draining: 'busy',
 	suspect: 'warn',
 	suspended: 'warn',
+	blackhole: 'bad',
 	impaired: 'bad',
 	dead: 'bad',
 	error: 'bad',

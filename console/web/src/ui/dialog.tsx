@@ -80,3 +80,22 @@ export function Confirm({
 		</Dialog>
 	);
 }
+
+interface Question {
+	title: string;
+	action: string;
+	warning: string;
+	act: () => Promise<unknown>;
+}
+
+// useConfirm returns a function that asks before it acts, and its dialog, which belongs outside of any form. done is
+// called after the action.
+export function useConfirm(done: () => void): [(q: Question) => void, ComponentChildren] {
+	const [q, ask] = useState<Question>();
+	const dialog = q && (
+		<Confirm title={q.title} action={q.action} act={() => q.act().then(() => done())} close={() => ask(undefined)}>
+			<p>{q.warning}</p>
+		</Confirm>
+	);
+	return [ask, dialog];
+}

@@ -19,7 +19,8 @@ export type Part =
 	  }
 	| { at: string; list: string; add: string; start: Doc; parts: Part[] };
 
-function get(doc: Doc, at: string): unknown {
+// get returns the value at a path with dots.
+export function get(doc: Doc, at: string): unknown {
 	return at.split('.').reduce<unknown>((value, name) => (value as Doc | undefined)?.[name], doc);
 }
 

@@ -1,3 +1,14 @@
+const configWarning: Record<string, string> = {
+	Versioning: 'Objects that are written from now on cannot be restored after they are overwritten or deleted.',
+	Encryption: 'New objects are no longer encrypted with the key that is configured now.',
+	PublicAccess: 'A bucket policy or an ACL can then make objects public. Existing ones may take effect at once.',
+	Ownership: 'ACLs can then grant access to the bucket and its objects. Existing ACLs take effect at once.',
+	Policy: 'The current policy stops applying, including its Deny statements.',
+	ObjectLock: 'New versions get a weaker default retention, or none.',
+	Logging: 'Requests to the bucket are no longer logged.',
+	Replication: 'The affected rules no longer replicate new objects.',
+};
+
 export const objects = {
 	title: 'Objects',
 	buckets: 'Buckets',
@@ -77,6 +88,25 @@ export const objects = {
 	notSet: 'Not set',
 	notAllowed: 'You may not see this, or the bucket does not have it.',
 	forget: (name: string) => `Remove: ${name}`,
+	change: (name: string) => `Change: ${name}`,
+	configWarning,
+	removeWarning: 'The configuration is deleted. This cannot be undone.',
+	holdWarning: 'This version can then be deleted, unless a retention period protects it.',
+	summary: {
+		suspended: 'suspended',
+		some: (n: number, of: number) => `partial (${n} of ${of})`,
+		acls: 'ACLs enabled',
+		noACLs: 'ACLs disabled',
+		sseS3: 'SSE-S3',
+		sseKMS: 'SSE-KMS',
+		noRetention: 'no default retention',
+		owner: 'bucket owner',
+		requester: 'requester',
+		tags: (n: number) => (n === 1 ? '1 tag' : `${n} tags`),
+		set: 'set',
+		public: 'public',
+		unknown: 'unknown',
+	},
 	bytesStored: 'Bytes stored',
 	objectsStored: 'Objects',
 	usageHint: 'Measured once a day.',
@@ -85,7 +115,7 @@ export const objects = {
 	config: {
 		Versioning: 'Versions',
 		Encryption: 'Default encryption',
-		PublicAccess: 'Public access',
+		PublicAccess: 'Block public access',
 		Ownership: 'Ownership of objects',
 		Policy: 'Policy',
 		Lifecycle: 'Lifecycle',
@@ -102,7 +132,7 @@ export const objects = {
 	configHint: {
 		Versioning: 'Whether overwritten and deleted objects are kept as old versions.',
 		Encryption: 'How objects are encrypted whose upload does not say it.',
-		PublicAccess: 'What keeps the bucket closed, even if a policy or a list would open it.',
+		PublicAccess: 'Keeps the bucket private, even if a policy or an ACL grants public access.',
 		Ownership: 'Whether access control lists count, and who owns what others upload.',
 		Policy: 'Who may do what with the bucket and its objects.',
 		Lifecycle: 'What happens to objects by themselves when they get old.',
@@ -119,7 +149,7 @@ export const objects = {
 	field: {
 		status: 'State',
 		enabled: 'On',
-		suspended: 'Paused: no new old versions',
+		suspended: 'Suspended: no new old versions',
 		algorithm: 'Key',
 		ownKey: 'A key of the cluster',
 		kmsKey: 'A key of KMS',
