@@ -144,8 +144,8 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Traffic of instances on {{ $labels.instance }} is not encrypted"
-          description: "The setting network.encrypted asks for it. Run `hive status` for the reason."
+          summary: "{{ $labels.instance }} or a peer cannot encrypt the traffic of instances"
+          description: "The setting network.encrypted asks for it, so that traffic is dropped. Run `hive status` for the reason."
 
       - alert: HiveResourceQuarantined
         expr: hive_quarantined_resources > 0

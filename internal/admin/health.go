@@ -51,7 +51,7 @@ const (
 	TroubleQuarantine = "quarantine"   // a worker panicked on Resource and skips it; the node has Total of these
 	TroublePanic      = "worker-panic" // Worker has panicked Count times, last at Since
 
-	// TroubleBare says that the traffic of instances to Peer is not encrypted, or that of this node itself if there is no Peer.
+	// TroubleBare says that Peer does not encrypt the traffic of instances, or this node itself if there is no Peer.
 	TroubleBare = "not-encrypted"
 )
 

@@ -80,7 +80,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		"not encrypted": {with(func(s *admin.Status) {
 			s.Nodes[0].Troubles = []admin.Trouble{{Kind: admin.TroubleBare, Peer: "n-2"}, {Kind: admin.TroubleBare, Peer: "n-3"}}
 			s.Nodes[1].Troubles = []admin.Trouble{{Kind: admin.TroubleBare, Cause: "address already in use"}, {Kind: admin.TroubleBare, Peer: "n-3"}}
-		}), []want{{"n-2 is still reached unencrypted: address already in use", "UDP port 5789"}, {"n-3 is still reached unencrypted", "version"}}},
+		}), []want{{"n-2 does not encrypt the traffic of instances yet: address already in use", "UDP port 5789"}, {"n-3 does not encrypt the traffic of instances yet", "version"}}},
 		"says nothing": {with(func(s *admin.Status) { s.Nodes[1] = admin.NodeHealth{Node: "n-2", Error: "timeout"} }), []want{{"n-2 is alive, but does not say how it is: timeout", "on it"}}},
 	}
 	for name, c := range cases {

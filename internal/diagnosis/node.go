@@ -45,7 +45,7 @@ func (d *diagnosis) nodes() {
 	}
 }
 
-// bare names the nodes that are reached without encryption. All others tell of such a node, and it alone knows the cause.
+// bare names the nodes that do not encrypt. All others tell of such a node, and it alone knows the cause.
 func (d *diagnosis) bare() {
 	causes := map[fsm.NodeID]string{}
 	for _, n := range d.Nodes {
@@ -56,13 +56,13 @@ func (d *diagnosis) bare() {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(causes)) {
-		what, do := fmt.Sprintf("%s is still reached unencrypted", id), fmt.Sprintf(
+		what, do := fmt.Sprintf("%s does not encrypt the traffic of instances yet", id), fmt.Sprintf(
 			"It begins by itself within seconds. If it does not, look at the log of its daemon, and whether its version is %s, as here.", d.Version)
 		if cause := causes[id]; cause != "" {
 			what += ": " + cause
 			do = fmt.Sprintf("Remove the cause on %s: WireGuard needs UDP port 5789 there for itself. The node tries again by itself.", id)
 		}
-		d.add(what+".", "The traffic of instances to and from it can be read in the network between the nodes.", do)
+		d.add(what+".", "Its instances are cut off from those on nodes that encrypt.", do)
 	}
 }
 

@@ -76,7 +76,7 @@ var Catalogue = []Metric{
 	{"hive_instance_memory_bytes", Gauge, "", "Memory that the node has for instances."},
 	{"hive_instance_memory_promised_bytes", Gauge, "", "Memory that instances have."},
 	{"hive_bgp_sessions", Gauge, "state", "Sessions with routers: up or down."},
-	{"hive_network_plain_nodes", Gauge, "", "Nodes with which the traffic of instances is not encrypted although the setting asks for it."},
+	{"hive_network_plain_nodes", Gauge, "", "Nodes that do not encrypt although the setting asks for it."},
 
 	{"hive_go_goroutines", Gauge, "", "Goroutines of the daemon."},
 	{"hive_go_heap_bytes", Gauge, "", "Memory of living and not yet collected objects of the daemon."},

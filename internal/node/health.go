@@ -61,7 +61,7 @@ func (n *Node) ownHealth() admin.NodeHealth {
 	return out
 }
 
-// bareTroubles tells which traffic of instances is not encrypted although the setting asks for it.
+// bareTroubles tells which nodes do not encrypt although the setting asks for it.
 func (n *Node) bareTroubles() (out []admin.Trouble) {
 	network := n.guests.network.Load()
 	if network == nil {

@@ -84,6 +84,7 @@ func (n *Node) readBundle() error {
 
 func (n *Node) tune(t *cluster.Tuning) {
 	n.tuning.Store(t)
+	n.tunedOnce.Do(func() { close(n.tuned) })
 	n.traces.Send(trace.Collector{URL: t.TracesURL, Percent: t.TracesPercent()})
 }
 

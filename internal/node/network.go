@@ -37,6 +37,7 @@ func (n *Node) openNetwork(compute *ec2.Service, front *awsd.Server, announce fu
 		Node: n.cfg.Node, Tag: n.cfg.hostTag(), Control: n.control, Underlay: n.underlay,
 		Metadata: metadata, API: guestAPI{n, front}, Resolvers: dns.System("/etc/resolv.conf"), Log: n.log,
 		Clock:       n.clock.Now,
+		Configured:  n.tuned,
 		Announce:    announce,
 		Reachable:   func() []netip.Prefix { return n.tuning.Load().Reachable },
 		Encryption:  &dataplane.Encryption{Secret: n.sealSecret, On: func() bool { return n.tuning.Load().Encrypted }, Ready: n.tellEncrypts},

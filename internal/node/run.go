@@ -103,6 +103,7 @@ func (n *Node) open(ctx context.Context) error {
 	})
 	n.traces = trace.NewRecorder(string(n.cfg.Node), Version, n.log)
 	n.tuning.Store(&cluster.Tuning{})
+	n.tuned = make(chan struct{})
 	n.saver = newLogSaver(n)
 	n.who, n.trail = n.newIdentity(), n.newTrail()
 	n.watch = n.newWatching()
@@ -138,6 +139,9 @@ type Node struct {
 	workers     *supervise.Supervisor
 	began       time.Time
 	beginsAgain atomic.Bool // see again
+
+	tuned     chan struct{} // closed once tuning has the cluster's settings
+	tunedOnce sync.Once
 
 	// The directory.
 	unlock   func() error

@@ -12,6 +12,7 @@ import (
 
 	"hive/fsm"
 	"hive/net/nettest"
+	"hive/net/vpc"
 )
 
 // The addresses of the load balancer of a balanced VPC.
@@ -89,7 +90,7 @@ func (b *balanced) readable() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := n.spaces[b.group.VPC]
-	for _, r := range s.want.Rules {
+	for _, r := range vpc.WithBorder(s.want.Rules, n.conntrack) {
 		if same, err := s.fw.matches(r); !same || err != nil {
 			b.t.Errorf("the table %s is not recognized: %v", r.Family, err)
 		}

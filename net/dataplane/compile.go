@@ -26,11 +26,17 @@ type field struct {
 
 // hooks lists the hooks of each family (linux/netfilter.h, linux/netfilter_arp.h).
 var hooks = map[nftables.TableFamily]map[string]nftables.ChainHook{
-	nftables.TableFamilyINet: {"prerouting": unix.NF_INET_PRE_ROUTING, "input": unix.NF_INET_LOCAL_IN, "forward": unix.NF_INET_FORWARD, "postrouting": unix.NF_INET_POST_ROUTING},
-	nftables.TableFamilyARP:  {"input": 0},
+	nftables.TableFamilyINet: {
+		"prerouting": unix.NF_INET_PRE_ROUTING, "input": unix.NF_INET_LOCAL_IN, "forward": unix.NF_INET_FORWARD,
+		"postrouting": unix.NF_INET_POST_ROUTING, "ingress": 5,
+	},
+	nftables.TableFamilyARP:    {"input": 0},
+	nftables.TableFamilyNetdev: {"ingress": unix.NF_NETDEV_INGRESS},
 }
 
-var families = map[string]nftables.TableFamily{"inet": nftables.TableFamilyINet, "arp": nftables.TableFamilyARP}
+var families = map[string]nftables.TableFamily{
+	"inet": nftables.TableFamilyINet, "arp": nftables.TableFamilyARP, "netdev": nftables.TableFamilyNetdev,
+}
 
 // The sets of numbers that are a part of a key are marks: nft crashes when it lists keys with a type that has no size.
 var fields = map[vpc.Field]field{
@@ -53,6 +59,9 @@ var fields = map[vpc.Field]field{
 	vpc.Share:            {set: nftables.TypeMark, load: numbers(256), parse: number},
 	vpc.SourceShare:      {set: nftables.TypeMark, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseNetworkHeader, 12, 4), then: hash(256), parse: number},
 	vpc.Mark:             {set: nftables.TypeMark, load: tracked(expr.CtKeyMARK), parse: number},
+	vpc.CTStatus:         {set: nftables.TypeCTStatus, load: tracked(expr.CtKeySTATUS), parse: number},
+	vpc.Priority:         {set: nftables.TypeClassID, load: meta(expr.MetaKeyPRIORITY), parse: number},
+	vpc.VNI:              {set: nftables.TypeMark, load: payload(expr.PayloadBaseTransportHeader, 12, 4), parse: vniBytes},
 	vpc.CTDirection:      {set: nftables.TypeCTDir, load: tracked(expr.CtKeyDIRECTION), parse: byteValue},
 	vpc.TCPFlags:         {set: nftables.TypeTCPFlag, load: payload(expr.PayloadBaseTransportHeader, 13, 1), parse: byteValue},
 	vpc.TypeOfService:    {set: nftables.TypeInetProto, only: unix.NFPROTO_IPV4, load: payload(expr.PayloadBaseNetworkHeader, 1, 1), parse: byteValue},
@@ -93,6 +102,12 @@ func hash(n uint32) func(uint32) expr.Any {
 func number(s string) ([]byte, error) {
 	n, err := strconv.ParseUint(s, 10, 32)
 	return binary.NativeEndian.AppendUint32(nil, uint32(n)), err
+}
+
+// vniBytes returns the second word of a VXLAN header (RFC 7348, 5).
+func vniBytes(s string) ([]byte, error) {
+	n, err := strconv.ParseUint(s, 10, 24)
+	return binary.BigEndian.AppendUint32(nil, uint32(n)<<8), err
 }
 
 func linkName(s string) ([]byte, error) {
@@ -172,6 +187,8 @@ func compile(r vpc.Rule, sets map[string]*nftables.Set) ([]expr.Any, error) {
 		return out, nil
 	case vpc.Masquerade:
 		return append(out, &expr.Masq{}), nil
+	case vpc.Claim:
+		return append(out, setMeta(expr.MetaKeyPKTTYPE, []byte{unix.PACKET_HOST})...), nil
 	case vpc.Reset:
 		return append(out, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST}), nil
 	case vpc.Count:
@@ -193,12 +210,28 @@ func compile(r vpc.Rule, sets map[string]*nftables.Set) ([]expr.Any, error) {
 	case vpc.SetDSCP:
 		dscp, err := byteValue(value)
 		return append(out, setDSCP(dscp[0])...), err
+	case vpc.SetPriority:
+		priority, err := number(value)
+		return append(out, setMeta(expr.MetaKeyPRIORITY, priority)...), err
+	case vpc.DropOver:
+		most, err := strconv.ParseUint(value, 10, 32)
+		if err != nil {
+			return nil, err
+		}
+		return updating(out, &expr.Connlimit{Count: uint32(most), Flags: expr.NFT_CONNLIMIT_F_INV}, expr.VerdictDrop)
 	case vpc.SetMark:
 		mark, err := number(value)
 		return append(out, &expr.Immediate{Register: firstRegister, Data: mark}, &expr.Ct{Key: expr.CtKeyMARK, Register: firstRegister, SourceRegister: true}), err
 	}
 	v, err := verdict(r.Verdict)
 	return append(out, v), err
+}
+
+func setMeta(key expr.MetaKey, value []byte) []expr.Any {
+	return []expr.Any{
+		&expr.Immediate{Register: firstRegister, Data: value},
+		&expr.Meta{Key: key, Register: firstRegister, SourceRegister: true},
+	}
 }
 
 // setDSCP changes six bits of an IPv4 header. It writes the header's first two bytes, because the checksum adds up such pairs.

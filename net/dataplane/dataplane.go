@@ -66,7 +66,12 @@ type Config struct {
 	Patience   time.Duration                      // after which the gateways of a lost node move; 0 means 10 s
 	Encryption *Encryption                        // nil: tunnels are never encrypted
 
-	Clock       func() time.Time // what guests get by NTP; nil means time.Now
+	Clock func() time.Time // what guests get by NTP; nil means time.Now
+	// Configured is closed once the settings are loaded. Nil means that they are.
+	Configured <-chan struct{}
+	// Conntrack returns the size of the host's connection tracking table. Nil asks the kernel.
+	Conntrack func() (vpc.Conntrack, error)
+
 	OpenVSwitch OpenVSwitch
 	Log         *slog.Logger
 }
@@ -99,6 +104,12 @@ type Dataplane struct {
 	routed   bool                        // Config.Announce was called
 	told     bool                        // the log says that the kernel has no IPv6
 	caught   bool                        // the records include what others recorded while this node was away; see catchUp
+
+	encrypted bool            // the setting, as encrypt has last seen it
+	transit   *space          // nil: tunnels are not encrypted
+	admitted  *vpc.TunnelPort // what admitTunnels has last applied; nil: unknown
+	host      vpc.Host        // what admitUplinks has last applied
+	conntrack vpc.Conntrack
 }
 
 // New returns a data plane whose tunnels reach the other nodes through the calling thread's network namespace.
@@ -115,6 +126,9 @@ func New(cfg Config) (*Dataplane, error) {
 	if cfg.Patience == 0 {
 		cfg.Patience = 10 * time.Second
 	}
+	if cfg.Conntrack == nil {
+		cfg.Conntrack = conntrackMax
+	}
 	ns, err := netns.Get()
 	if err != nil {
 		return nil, fmt.Errorf("this network namespace: %w", err)
@@ -129,12 +143,23 @@ func New(cfg Config) (*Dataplane, error) {
 
 // Run reconciles the network until ctx ends, and leaves it in place. It may be called once.
 func (d *Dataplane) Run(ctx context.Context) error {
+	if d.cfg.Configured != nil { // the defaults would turn encryption off
+		select {
+		case <-d.cfg.Configured:
+		case <-ctx.Done():
+		}
+	}
 	d.mu.Lock()
 	d.run, d.began = ctx, time.Now()
 	d.mu.Unlock()
 	close(d.ready)
 	var work supervise.WaitGroup
 	work.Go(func() { supervise.Loop(ctx, worker, d.catchUp) })
+	work.Go(func() {
+		if err := supervise.Guard(ctx, worker, func() error { return d.watchTables(ctx) }); err != nil {
+			d.cfg.Log.Warn("cannot watch nftables: deleted tables are restored by the periodic check", "error", err)
+		}
+	})
 	said, look := "", true
 	for ctx.Err() == nil {
 		changed := d.cfg.Control.Changed(vpc.Tables()...)
@@ -168,8 +193,10 @@ func (d *Dataplane) close() error {
 		errs = append(errs, s.close())
 		delete(d.spaces, id)
 	}
-	if d.wire != nil {
-		errs = append(errs, d.wire.close())
+	errs = append(errs, d.closeWire())
+	if d.transit != nil {
+		errs = append(errs, d.transit.close())
+		d.transit = nil
 	}
 	d.home.Close()
 	return errors.Join(append(errs, d.arrivals.close(), d.ns.Close())...)
@@ -208,12 +235,12 @@ func (d *Dataplane) reconcile(look bool) error {
 	if err != nil {
 		return err
 	}
-	unencrypted := d.encrypt(look) // the instances of this node need their network also without it
-	if unencrypted == nil && !look && d.done != nil && reflect.DeepEqual(*d.done, want) {
+	unprepared := d.prepareHost(want, look) // the rest of the network works without it
+	if unprepared == nil && !look && d.done != nil && reflect.DeepEqual(*d.done, want) {
 		return nil
 	}
 	d.done = nil
-	errs := []error{unencrypted}
+	errs := []error{unprepared}
 	names, whole := map[string]bool{}, len(want.Skipped) == 0
 	for _, id := range want.Skipped {
 		names[d.spaceName(id)] = true
@@ -249,13 +276,23 @@ func (d *Dataplane) reconcile(look bool) error {
 	return err
 }
 
+// prepareHost does what has to come before any change of a namespace. The caller holds d.mu.
+func (d *Dataplane) prepareHost(want vpc.State, look bool) error {
+	size, err := d.cfg.Conntrack()
+	if err != nil {
+		size, err = defaultConntrack, fmt.Errorf("size of the connection tracking table: %w", err)
+	}
+	d.conntrack, d.bridge.conntrack = size, size
+	return errors.Join(err, d.encrypt(look), d.admitTunnels(want, look))
+}
+
 // ensure updates the namespace of a VPC. Unless look is set, it checks only what has changed. The caller holds d.mu.
 func (d *Dataplane) ensure(want vpc.Space, look bool) (*space, error) {
 	s, err := d.spaceOf(want.VPC)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.apply(want, look); err != nil {
+	if err := s.apply(want, d.conntrack, look); err != nil {
 		return s, err
 	}
 	return s, d.startServers(s)
@@ -270,7 +307,7 @@ func (d *Dataplane) spaceOf(id fsm.VPCID) (*space, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.peer = d.spaceOf
+	s.peer, s.socket = d.spaceOf, d.tunnelHome
 	d.spaces[id] = s
 	d.cfg.Log.Info("a VPC is on this node", "vpc", id, "namespace", s.name)
 	return s, nil
@@ -315,6 +352,9 @@ func (d *Dataplane) Plug(ctx context.Context, id fsm.InterfaceID) (tap *os.File,
 		i := slices.IndexFunc(w.Taps, func(t vpc.Tap) bool { return t.Interface == id })
 		if i < 0 {
 			continue
+		}
+		if err := d.prepareHost(want, false); err != nil {
+			d.cfg.Log.Warn("an instance may not reach other nodes yet", "interface", id, "error", err)
 		}
 		s, err := d.ensure(w, true)
 		if err == nil && s.twins[w.Taps[i].Name] != d.bridge.chosen() {
@@ -400,5 +440,6 @@ func (d *Dataplane) Clear(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return errors.Join(d.removeStrays(nil), d.bridge.clear(), d.Unlease(), d.leaveHost(), d.applyPools(nil), d.unwire())
+	return errors.Join(d.removeStrays(nil), d.bridge.clear(), d.Unlease(), d.leaveHost(), d.applyPools(nil), d.unwire(),
+		removeTable(d.ns, d.tunnelTable()))
 }

@@ -4,35 +4,26 @@ import (
 	"cmp"
 	"crypto/hkdf"
 	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
-	"errors"
 	"fmt"
 	"net/netip"
 	"reflect"
 	"slices"
 
 	"github.com/vishvananda/netlink"
-	"golang.org/x/sys/unix"
 	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
 
 	"hive/fsm"
 	"hive/internal/order"
-	"hive/net/vpc"
 )
 
-// Encryption sends the tunnels between the nodes through WireGuard. Nothing about the tunnels changes but their MTU: a routing rule takes
-// their packets to the link of WireGuard, and a firewall drops those that came by another link.
+// Encryption sends the tunnels between the nodes through WireGuard, and nowhere else; see transit.go.
 type Encryption struct {
 	// Secret is the same on all nodes. From it, each node computes the keys of all, so that no key has to be exchanged.
 	Secret func() []byte
 	On     func() bool
-	// Ready is told whether this node takes encrypted packets. The others send none before; see vpc.Underlay.Encrypts.
+	// Ready is told whether this node takes encrypted packets. See vpc.Underlay.Encrypts.
 	Ready func(bool)
 }
-
-// rulePriority comes before the host's main table.
-const rulePriority = 4789
 
 // wirePort returns the UDP port of WireGuard on a node, given that of its tunnels.
 func wirePort(tunnels uint16) uint16 {
@@ -53,7 +44,7 @@ func keyOfNode(secret []byte, node fsm.NodeID) (wgtypes.Key, error) {
 	return wgtypes.NewKey(key)
 }
 
-// wirePeer is another node on another host.
+// wirePeer is another node.
 type wirePeer struct {
 	node  fsm.NodeID
 	ip    netip.Addr
@@ -64,31 +55,27 @@ type wirePeer struct {
 
 func (d *Dataplane) wireName() string { return "hivewg" + d.cfg.Tag }
 
-// wireTable returns the number of the routing table with the way to the other nodes.
-func (d *Dataplane) wireTable() (int, error) {
-	raw, err := hex.DecodeString(d.cfg.Tag)
-	if err != nil {
-		return 0, err
-	}
-	return int(binary.BigEndian.Uint32(raw)>>8 | 1<<24), nil
-}
-
-// wirePeers returns the nodes on other hosts. Nodes that share this host need no encryption.
+// wirePeers returns the other nodes, or none if all of them share this host and so need no encryption.
 func (d *Dataplane) wirePeers() (out []wirePeer, err error) {
 	own, err := d.home.AddrList(nil, netlink.FAMILY_ALL)
 	if err != nil {
 		return nil, fmt.Errorf("list addresses: %w", err)
 	}
+	remote := false
 	for node, u := range d.known {
 		here := u.IP.IsLoopback() || slices.ContainsFunc(own, func(a netlink.Addr) bool { return a.IP.Equal(u.IP.AsSlice()) })
-		if node == d.cfg.Node || here {
+		if u.IP == d.known[d.cfg.Node].IP {
 			continue
 		}
+		remote = remote || !here
 		key, err := keyOfNode(d.cfg.Encryption.Secret(), node)
 		if err != nil {
 			return nil, err
 		}
 		out = append(out, wirePeer{node, u.IP, u.Port, key.PublicKey(), u.Encrypts})
+	}
+	if !remote {
+		return nil, nil
 	}
 	order.By(out, func(a, b wirePeer) int { return cmp.Or(a.ip.Compare(b.ip), cmp.Compare(a.port, b.port)) })
 	return out, nil
@@ -102,16 +89,17 @@ func (d *Dataplane) encrypt(look bool) (err error) {
 		return nil
 	}
 	var peers []wirePeer
-	if e.On() {
+	if d.encrypted = e.On(); d.encrypted {
 		defer func() { d.bare.Store(bareOf(peers, err)) }()
 		if peers, err = d.wirePeers(); err != nil {
+			d.plain = false
 			return err
 		}
 	} else {
 		d.bare.Store(nil)
 	}
 	same := reflect.DeepEqual(peers, d.wired)
-	if !look && same {
+	if !look && same && (peers != nil || d.plain) {
 		return nil
 	}
 	if peers == nil {
@@ -142,7 +130,7 @@ func (d *Dataplane) encrypt(look bool) (err error) {
 	return nil
 }
 
-// Bare says where the traffic of instances is not encrypted although the setting asks for it.
+// Bare says which nodes do not encrypt although the setting asks for it. Their instances are cut off from other nodes.
 type Bare struct {
 	Nodes []fsm.NodeID // on other hosts, that take no encrypted packets yet
 	Cause error        // why this node takes none; nil: it does
@@ -168,13 +156,29 @@ func (d *Dataplane) Bare() Bare {
 }
 
 func (d *Dataplane) applyWire(peers []wirePeer) error {
-	own := d.known[d.cfg.Node]
+	if err := d.openTransit(); err != nil {
+		return err
+	}
+	own, ok := d.known[d.cfg.Node]
+	if !ok {
+		return fmt.Errorf("the address of %s is not known yet", d.cfg.Node)
+	}
 	key, err := keyOfNode(d.cfg.Encryption.Secret(), d.cfg.Node)
 	if err != nil {
 		return err
 	}
+	if err := d.leaseWire(wirePort(own.Port)); err != nil {
+		return err
+	}
+	link, err := findLink(d.transit.nl, d.wireName())
+	if err == nil && link == nil {
+		err = d.closeWire() // somebody may have deleted the link
+	}
+	if err != nil {
+		return err
+	}
 	if d.wire == nil {
-		d.wire, err = d.openWire(key, wirePort(own.Port))
+		d.wire, err = d.openWire(key, wirePort(own.Port), link != nil)
 	} else {
 		err = d.wire.client.ConfigureDevice(d.wire.name, wgtypes.Config{PrivateKey: &key})
 	}
@@ -184,132 +188,13 @@ func (d *Dataplane) applyWire(peers []wirePeer) error {
 	if err := d.wire.setPeers(peers); err != nil {
 		return err
 	}
-	link, err := d.home.LinkByName(d.wireName())
-	if err != nil {
-		return fmt.Errorf("link %s: %w", d.wireName(), err)
-	}
-	if err := d.home.LinkSetUp(link); err != nil {
-		return fmt.Errorf("link %s up: %w", d.wireName(), err)
-	}
-	err = inside(d.ns, func() error { return setSysctls([][2]string{{"net/ipv4/conf/" + d.wireName() + "/rp_filter", "0"}}) })
-	if err != nil {
-		return err
-	}
-	var ready []netip.Addr
-	for _, p := range peers {
-		if p.ready && !slices.Contains(ready, p.ip) {
-			ready = append(ready, p.ip)
-		}
-	}
-	if err := d.routeThrough(link.Attrs().Index, ready, peers); err != nil {
-		return err
-	}
-	return d.wire.fw.apply([]vpc.Ruleset{vpc.EncryptedRules(d.wireName(), own.Port, ready)})
+	return d.routeTransit(own.IP, peers)
 }
 
-// routeThrough has packets to the tunnels of the nodes leave by a link. If the link goes away, they go nowhere, instead of unencrypted.
-func (d *Dataplane) routeThrough(link int, nodes []netip.Addr, peers []wirePeer) error {
-	table, err := d.wireTable()
-	if err != nil {
-		return err
+func (d *Dataplane) closeWire() error {
+	w := d.wire
+	if d.wire = nil; w == nil {
+		return nil
 	}
-	host := &space{nl: d.home}
-	families := []int{netlink.FAMILY_V4}
-	if kernelHasSix() {
-		families = append(families, netlink.FAMILY_V6)
-	}
-	for _, family := range families {
-		missing := map[routeKey]netlink.Route{}
-		ports := map[portRule]bool{}
-		for _, a := range nodes {
-			if a.Is4() != (family == netlink.FAMILY_V4) {
-				continue
-			}
-			to := ipNet(netip.PrefixFrom(a, a.BitLen()))
-			for _, r := range []netlink.Route{
-				{Dst: to, Table: table, Protocol: unix.RTPROT_STATIC, Type: unix.RTN_UNICAST, LinkIndex: link, Scope: netlink.SCOPE_LINK},
-				{Dst: to, Table: table, Protocol: unix.RTPROT_STATIC, Type: unix.RTN_UNREACHABLE, Priority: 1 << 20},
-			} {
-				missing[keyOf(r)] = r
-			}
-			for _, p := range peers {
-				if p.ip == a {
-					ports[portRule{to: p.port}] = true
-				}
-			}
-		}
-		if len(ports) > 0 {
-			ports[portRule{from: d.known[d.cfg.Node].Port}] = true
-		}
-		if err := host.replaceRoutes(missing, family, func(t int) bool { return t == table }); err != nil {
-			return err
-		}
-		if err := d.applyRules(family, table, ports); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// portRule is a routing rule for the packets to, or from, a UDP port. No tunnel sends from its own port. But a host that checks whether
-// packets come from where it would send them (rp_filter) looks for the way back of a received packet.
-type portRule struct{ to, from uint16 }
-
-func portRuleOf(r netlink.Rule) (out portRule) {
-	if r.Dport != nil {
-		out.to = r.Dport.Start
-	}
-	if r.Sport != nil {
-		out.from = r.Sport.Start
-	}
-	return out
-}
-
-// applyRules makes these the only rules that lead to a routing table.
-func (d *Dataplane) applyRules(family, table int, want map[portRule]bool) error {
-	have, err := d.home.RuleListFiltered(family, &netlink.Rule{Table: table}, netlink.RT_FILTER_TABLE)
-	if err != nil {
-		return fmt.Errorf("list routing rules: %w", err)
-	}
-	for _, r := range have {
-		if p := portRuleOf(r); want[p] {
-			delete(want, p)
-			continue
-		}
-		r.Family = family
-		if err := d.home.RuleDel(&r); err != nil {
-			return fmt.Errorf("remove routing rule %s: %w", r, err)
-		}
-	}
-	for p := range want {
-		r := netlink.NewRule()
-		r.Family, r.Table, r.Priority, r.IPProto = family, table, rulePriority, unix.IPPROTO_UDP
-		if p.to != 0 {
-			r.Dport = netlink.NewRulePortRange(p.to, p.to)
-		} else {
-			r.Sport = netlink.NewRulePortRange(p.from, p.from)
-		}
-		if err := d.home.RuleAdd(r); err != nil {
-			return fmt.Errorf("add routing rule %s: %w", r, err)
-		}
-	}
-	return nil
-}
-
-// unwire removes all that encryption has added to the host, also if another process has added it.
-func (d *Dataplane) unwire() error {
-	fw, err := openFirewall(d.ns, d.wireName())
-	if err == nil {
-		err = fw.remove("inet")
-	}
-	err = errors.Join(err, d.routeThrough(0, nil, nil))
-	if d.wire != nil {
-		err = errors.Join(err, d.wire.close())
-		d.wire = nil
-	}
-	link, missing := d.home.LinkByName(d.wireName())
-	if missing == nil {
-		err = errors.Join(err, d.home.LinkDel(link))
-	}
-	return err
+	return w.close()
 }

@@ -19,7 +19,7 @@ import (
 // spied counts the packets of tunnels that arrive at a host by the network between the nodes.
 func spied(t *testing.T, host netns.NsHandle) string {
 	t.Helper()
-	out, err := run(host, "nft list chain ip spy in")
+	out, err := run(host, "nft list chain inet spy in")
 	must(t, err)
 	_, count, _ := strings.Cut(out, "counter packets ")
 	count, _, _ = strings.Cut(count, " ")
@@ -29,7 +29,7 @@ func spied(t *testing.T, host netns.NsHandle) string {
 func spy(t *testing.T, host netns.NsHandle) {
 	t.Helper()
 	for _, line := range []string{
-		"nft add table ip spy", "nft add chain ip spy in { type filter hook prerouting priority -400 ; }", "nft add rule ip spy in iifname under udp dport 4789 counter",
+		"nft add table inet spy", "nft add chain inet spy in { type filter hook prerouting priority -400 ; }", "nft add rule inet spy in iifname under udp dport 4789 counter",
 	} {
 		command(t, host, line)
 	}
@@ -62,7 +62,7 @@ func TestTunnelsBetweenNodesAreEncryptedOnRequest(t *testing.T) {
 		ends[i], nodes = ready(t, n, g), append(nodes, n)
 	}
 	spy(t, hosts[1])
-	t.Cleanup(func() { command(t, hosts[1], "nft delete table ip spy") })
+	t.Cleanup(func() { command(t, hosts[1], "nft delete table inet spy") })
 	ask := func() error {
 		_, err := ends[0].once("tcp4", guests[1].Address)
 		return err
@@ -110,7 +110,7 @@ func TestTunnelsBetweenNodesAreEncryptedOnRequest(t *testing.T) {
 	on[1].Store(false)
 	eventually(t, func() error { return ask() })
 	for _, host := range hosts {
-		if out, err := run(host, "ip rule"); err != nil || strings.Contains(out, "4789") {
+		if out, err := run(host, "ss -Hlun sport 5789"); err != nil || out != "" {
 			t.Errorf("%v, left behind: %s", err, out)
 		}
 	}

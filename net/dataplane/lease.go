@@ -30,6 +30,7 @@ type lease struct {
 	mu      sync.Mutex // guards the fields below
 	port    uint16     // of this node's tunnels; 0: not known yet
 	peers   []uint16   // of the other nodes' tunnels, in order
+	wire    uint16     // WireGuard's port; 0: tunnels are not encrypted
 	fw      *firewall  // nil: not opened
 	built   []byte     // what the table was made for; nil: unknown
 	claimed []netip.Addr
@@ -253,6 +254,7 @@ func (l *lease) addLeaseRules(table *nftables.Table, held *nftables.Set, mac net
 	// Nodes that share a host also share the address from which their tunnels send. The packet inside has the MAC that follows from the node's name,
 	// and the port is another one in each cluster on the host.
 	chain("leave", unix.NF_INET_LOCAL_OUT, slices.Concat(udp(), toPeers, equals(part(expr.PayloadBaseTransportHeader, innerSource, 6), mac)), six)
+	l.addWireRules(held, l.wire)
 	chain("cross", unix.NF_INET_FORWARD,
 		equals(&expr.Meta{Key: expr.MetaKeyIIFGROUP, Register: 1}, links), equals(&expr.Meta{Key: expr.MetaKeyOIFGROUP, Register: 1}, links))
 	return nil

@@ -46,7 +46,7 @@ func (d *Dataplane) prefix() string { return "hive-" + d.cfg.Tag + "-" }
 
 func (d *Dataplane) spaceName(id fsm.VPCID) string { return d.prefix() + string(id) }
 
-// namespaces returns the names of the namespaces that carry the tag.
+// namespaces returns the names of the VPCs' namespaces that carry the tag.
 func (d *Dataplane) namespaces() ([]string, error) {
 	entries, err := os.ReadDir(runDir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -54,7 +54,7 @@ func (d *Dataplane) namespaces() ([]string, error) {
 	}
 	var out []string
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), d.prefix()) {
+		if strings.HasPrefix(e.Name(), d.prefix()) && e.Name() != d.transitName() {
 			out = append(out, e.Name())
 		}
 	}

@@ -181,6 +181,9 @@ func describeSet(table *nftables.Table, s vpc.Set, id uint32) (*nftables.Set, er
 	if s.Counters {
 		set.Dynamic, set.Counter, set.HasTimeout, set.Timeout, set.Size = true, true, true, flowLife, maxFlows
 	}
+	if s.Connections {
+		set.Dynamic = true // the kernel removes an element with its last connection
+	}
 	if s.Rates {
 		set.Dynamic, set.HasTimeout, set.Timeout, set.Size = true, true, time.Minute, maxFlows
 	}
@@ -277,7 +280,7 @@ func elementsOf(s vpc.Set) ([]nftables.SetElement, error) {
 func pad(b []byte) []byte { return append(slices.Clone(b), make([]byte, -len(b)&3)...) }
 
 func chainOf(table *nftables.Table, c vpc.Chain) *nftables.Chain {
-	out := &nftables.Chain{Table: table, Name: c.Name}
+	out := &nftables.Chain{Table: table, Name: c.Name, Device: c.Device}
 	if hook, ok := hooks[table.Family][c.Hook]; ok {
 		policy := nftables.ChainPolicyAccept
 		if c.Drop {
@@ -348,7 +351,7 @@ func (f *firewall) sameChains(table *nftables.Table, want vpc.Ruleset) (bool, er
 
 func (f *firewall) sameSets(table *nftables.Table, want vpc.Ruleset) (bool, error) {
 	for _, s := range want.Sets {
-		if s.Counters || s.Rates {
+		if s.Counters || s.Rates || s.Connections {
 			continue
 		}
 		set := &nftables.Set{Table: table, Name: s.Name, IsMap: s.Maps(), Interval: s.Ranges, KeyType: fields[s.Key[0]].set, DataType: valueType(s)}

@@ -155,7 +155,7 @@ func (s *space) applyFar(l netlink.Link, address netip.Addr, mtu int) error {
 		return err
 	}
 	host := space{nl: s.home}
-	if err := host.applyAttributes(l, vpc.HostEndMAC, mtu); err != nil {
+	if err := host.applyAttributes(l, s.uplinkMAC(l.Attrs().HardwareAddr.String()), mtu); err != nil {
 		return err
 	}
 	mac, err := net.ParseMAC(vpc.NamespaceEndMAC)
@@ -180,6 +180,9 @@ func (d *Dataplane) hostTable() string { return "hive-" + d.cfg.Tag }
 // applyHost has the host forward what VPCs send out, and nothing that it did not forward before. Without such a VPC the host's network
 // is left as it is. whole says that the networks of all VPCs are as wanted. The caller holds d.mu.
 func (d *Dataplane) applyHost(want vpc.State, whole bool) error {
+	if err := d.restoreHostTable(); err != nil {
+		return err
+	}
 	h := vpc.Host{Public: want.Public}
 	if d.cfg.Reachable != nil {
 		h.Reachable = d.cfg.Reachable()
@@ -221,7 +224,7 @@ func (d *Dataplane) applyHost(want vpc.State, whole bool) error {
 	if h.Opened, err = fw.names("opened"); err != nil {
 		return err
 	}
-	h.Opened = append(h.Opened, closed...)
+	h.Opened = slices.Concat(h.Opened, d.host.Opened, closed)
 	slices.Sort(h.Opened)
 	h.Opened = slices.Compact(h.Opened)
 	openSix, err := d.openSix(fw, &h)
@@ -235,7 +238,7 @@ func (d *Dataplane) applyHost(want vpc.State, whole bool) error {
 	if err := d.stopAnswering(fw, h.Answered); err != nil { // while the rules still tell what the host answered for
 		return err
 	}
-	if err := fw.apply([]vpc.Ruleset{vpc.HostRules(h)}); err != nil { // before anything is forwarded
+	if err := d.admitUplinks(fw, h); err != nil { // before anything is forwarded
 		return err
 	}
 	d.hosted = true
@@ -287,10 +290,10 @@ func (d *Dataplane) leaveHost() error {
 			return err
 		}
 	}
-	if err := fw.remove("inet"); err != nil {
+	if err := errors.Join(fw.remove("netdev"), fw.remove("inet"), removeTable(d.ns, d.limitTable())); err != nil {
 		return err
 	}
-	d.hosted = false
+	d.hosted, d.host = false, vpc.Host{}
 	return nil
 }
 
@@ -340,7 +343,8 @@ func (f *firewall) names(set string) (out []string, err error) {
 	return out, err
 }
 
-func (f *firewall) keys(set string, of nftables.SetDatatype) ([][]byte, error) {
+// find returns the inet table, or nil if the kernel does not have it.
+func (f *firewall) find() (*nftables.Table, error) {
 	tables, err := f.conn.ListTablesOfFamily(nftables.TableFamilyINet)
 	if err != nil {
 		return nil, fmt.Errorf("list nft tables: %w", err)
@@ -349,11 +353,19 @@ func (f *firewall) keys(set string, of nftables.SetDatatype) ([][]byte, error) {
 	if i < 0 {
 		return nil, nil
 	}
-	sets, err := f.conn.GetSets(tables[i])
+	return tables[i], nil
+}
+
+func (f *firewall) keys(set string, of nftables.SetDatatype) ([][]byte, error) {
+	table, err := f.find()
+	if table == nil {
+		return nil, err
+	}
+	sets, err := f.conn.GetSets(table)
 	if err != nil || !slices.ContainsFunc(sets, func(s *nftables.Set) bool { return s.Name == set }) { // not every host has every set
 		return nil, err
 	}
-	elements, err := f.conn.GetSetElements(&nftables.Set{Table: tables[i], Name: set, KeyType: of})
+	elements, err := f.conn.GetSetElements(&nftables.Set{Table: table, Name: set, KeyType: of})
 	if err != nil {
 		return nil, fmt.Errorf("list set %s: %w", set, err)
 	}

@@ -61,7 +61,14 @@ func probe() error {
 	if err != nil {
 		return fmt.Errorf("rules cannot be made (nftables with the families inet and arp and connection tracking are needed): %w", err)
 	}
-	var drop []error
+	if err := fw.apply(vpc.WithBorder(vpc.EmptyRules(), defaultConntrack)); err != nil {
+		return fmt.Errorf("connections cannot be limited (the nft_connlimit module is needed): %w", err)
+	}
+	uplink := vpc.UplinkRules(vpc.Host{}, []vpc.Device{{Name: "tap0"}})
+	if err := errors.Join(fw.remove("inet"), fw.apply(uplink)); err != nil {
+		return fmt.Errorf("ingress rules cannot be created (Linux 5.10 and nftables' netdev family are needed): %w", err)
+	}
+	drop := []error{fw.remove("netdev"), fw.remove("inet")}
 	for _, name := range []string{"tap0", vpc.TunnelName()} {
 		l, err := nl.LinkByName(name)
 		if err == nil {

@@ -67,7 +67,7 @@ func settled(t *testing.T, n *node) {
 				t.Errorf("%s changed: %v", w.VPC, m)
 			}
 		}
-		for _, r := range w.Rules {
+		for _, r := range vpc.WithBorder(w.Rules, n.conntrack) {
 			if same, err := s.fw.matches(r); err != nil || !same {
 				t.Errorf("table %s of %s is as wanted: %t, %v", r.Family, w.VPC, same, err)
 			}

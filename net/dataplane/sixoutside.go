@@ -97,7 +97,7 @@ func (d *Dataplane) openSix(fw *firewall, h *vpc.Host) (open func() error, err e
 	if err != nil {
 		return nil, err
 	}
-	if h.SixOpened = off || len(opened) > 0; !off {
+	if h.SixOpened = off || len(opened) > 0 || d.host.SixOpened; !off {
 		return nothing, nil
 	}
 	return func() error { return d.forwardSix("1") }, nil

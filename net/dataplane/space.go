@@ -37,6 +37,9 @@ type space struct {
 	log  *firewall                       // counts the packets for flow logs
 	flow flowCounters
 
+	socket   func() (*space, error) // finds the namespace for the tunnel's socket
+	admitted bool                   // the host has had rules that admit packets from the uplink
+
 	bridge  *bridge         // of Open vSwitch
 	twins   map[string]bool // links of guests that it connects
 	targets map[string]bool // links of the targets of load balancers, also former ones with connections; nil: not known yet
@@ -83,15 +86,21 @@ func (s *space) close() error {
 	return s.ns.Close()
 }
 
+// keepName names the namespace again if somebody has removed its name.
+func (s *space) keepName() error {
+	if named(s.ns, s.name) {
+		return nil
+	}
+	return errors.Join(unname(s.name), bindNamespace(s.ns, s.name))
+}
+
 // apply reconciles the namespace. The firewall comes before the links, so that no guest is ever without it. Unless look is set, it trusts
 // that the links are as it left them.
-func (s *space) apply(want vpc.Space, look bool) error {
-	if !named(s.ns, s.name) {
-		if err := errors.Join(unname(s.name), bindNamespace(s.ns, s.name)); err != nil {
-			return err
-		}
+func (s *space) apply(want vpc.Space, table vpc.Conntrack, look bool) error {
+	if err := s.keepName(); err != nil {
+		return err
 	}
-	if err := s.fw.apply(want.Rules); err != nil {
+	if err := s.fw.apply(vpc.WithBorder(want.Rules, table)); err != nil {
 		return err
 	}
 	if !look && onlyRulesDiffer(s.want, want) {

@@ -40,6 +40,8 @@ type bridge struct {
 	numbers map[string]int // of the ports in OpenFlow
 	zones   map[fsm.VPCID]int
 	made    []string // links that were made since the last change of the ports
+
+	conntrack vpc.Conntrack
 }
 
 func newBridge(cfg Config, ns netns.NsHandle, home *netlink.Handle) *bridge {
@@ -160,10 +162,7 @@ func (b *bridge) prepare(name string, mtu int) error {
 	if err != nil {
 		return fmt.Errorf("link %s: %w", name, err)
 	}
-	if l.Attrs().MTU == mtu && l.Attrs().RawFlags&unix.IFF_UP != 0 {
-		return nil
-	}
-	if err := inside(b.ns, func() error { return setSysctls([][2]string{{"net/ipv6/conf/" + name + "/disable_ipv6", "1"}}) }); err != nil {
+	if err := b.isolate(l); err != nil {
 		return err
 	}
 	host := space{nl: b.home}
@@ -221,6 +220,9 @@ func (b *bridge) connect(want []vpc.Space, look bool) (unopened []fsm.InterfaceI
 	if look || !slices.Equal(flows, b.flows) {
 		b.flows = nil
 		if err := b.SetFlows(flows); err != nil {
+			return nil, err
+		}
+		if err := b.limitZones(want); err != nil {
 			return nil, err
 		}
 		b.flows = flows

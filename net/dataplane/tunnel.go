@@ -19,9 +19,23 @@ const (
 	ndaPort              = 6
 )
 
-// applyTunnel creates the VXLAN link in the VPC's namespace with its UDP socket in the daemon's. So the link reaches
-// the VPC, and the socket reaches the other nodes.
+// The tunnels send from few UDP ports. Each port takes an entry per peer in the host's connection tracking table, and
+// the flows of guests choose among them. These are enough to spread the load over queues and paths.
+const (
+	firstSourcePort = 61000 // above Linux's ephemeral ports
+	sourcePorts     = 64
+)
+
+// applyTunnel creates the VXLAN link in the VPC's namespace with its UDP socket in the daemon's, or in the transit
+// namespace. So the link reaches the VPC, and the socket reaches the other nodes.
 func (s *space) applyTunnel(want vpc.Space) error {
+	home, err := s.socket()
+	if err != nil {
+		return errors.Join(err, removeLink(s.nl, vpc.TunnelName()))
+	}
+	if err := s.removeTunnelOutside(home); err != nil {
+		return err
+	}
 	have, err := s.nl.LinkByName(vpc.TunnelName())
 	var none netlink.LinkNotFoundError
 	if err != nil && !errors.As(err, &none) {
@@ -38,7 +52,7 @@ func (s *space) applyTunnel(want vpc.Space) error {
 		return nil
 	}
 	if !exists {
-		if have, err = s.makeTunnel(want); err != nil {
+		if have, err = s.makeTunnel(want, home); err != nil {
 			return err
 		}
 	}
@@ -54,10 +68,10 @@ func (s *space) applyTunnel(want vpc.Space) error {
 func sameTunnel(l netlink.Link, want *vpc.Tunnel) bool {
 	x, ok := l.(*netlink.Vxlan)
 	return ok && x.VxlanId == int(want.VNI) && x.Port == int(want.Local.Port) && !x.Learning &&
-		x.SrcAddr.Equal(net.IP(want.Local.IP.AsSlice()))
+		x.PortLow == firstSourcePort && x.SrcAddr.Equal(net.IP(want.Local.IP.AsSlice()))
 }
 
-func (s *space) makeTunnel(want vpc.Space) (netlink.Link, error) {
+func (s *space) makeTunnel(want vpc.Space, home *space) (netlink.Link, error) {
 	t := want.Tunnel
 	mac, err := net.ParseMAC(t.MAC)
 	if err != nil {
@@ -65,8 +79,9 @@ func (s *space) makeTunnel(want vpc.Space) (netlink.Link, error) {
 	}
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.MTU, attrs.HardwareAddr, attrs.Namespace = vpc.TunnelName(), want.MTU, mac, netlink.NsFd(s.ns)
-	err = s.home.LinkAdd(&netlink.Vxlan{
+	err = home.nl.LinkAdd(&netlink.Vxlan{
 		LinkAttrs: attrs, VxlanId: int(t.VNI), SrcAddr: t.Local.IP.AsSlice(), Port: int(t.Local.Port), TTL: 64, Learning: false,
+		PortLow: firstSourcePort, PortHigh: firstSourcePort + sourcePorts,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("make tunnel of VNI %d on port %d: %w", t.VNI, t.Local.Port, err)

@@ -3,6 +3,7 @@ package dataplane
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"path/filepath"
 	"time"
@@ -24,12 +25,10 @@ func (d *Dataplane) underlay(v *fsm.View) map[fsm.NodeID]vpc.Underlay {
 			d.seen[node] = time.Now()
 		}
 	}
-	now := d.cfg.Underlay()
-	for node := range d.known {
-		if _, ok := now[node]; !ok && !fsm.Members.Has(v, node) {
-			delete(d.known, node)
-		}
-	}
+	now := maps.Clone(d.cfg.Underlay())
+	removed := func(node fsm.NodeID, _ vpc.Underlay) bool { return node != d.cfg.Node && !fsm.Members.Has(v, node) }
+	maps.DeleteFunc(now, removed) // gossip can still have it
+	maps.DeleteFunc(d.known, removed)
 	d.lease.tunnelsAre(d.cfg.Node, now)
 	for node, u := range now {
 		if node == d.cfg.Node && u.MTU == 0 {

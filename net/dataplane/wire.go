@@ -6,8 +6,11 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"sync/atomic"
+	"time"
 
 	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netns"
 	"golang.zx2c4.com/wireguard/conn"
 	"golang.zx2c4.com/wireguard/device"
 	"golang.zx2c4.com/wireguard/ipc"
@@ -29,23 +32,20 @@ const (
 type wire struct {
 	name   string
 	client *wgctrl.Client
-	fw     *firewall
 	device *device.Device // nil: the kernel runs it
 	calls  net.Listener   // for the tool wg and for client
 }
 
-// openWire creates the link, or takes the one that an earlier process has left in the kernel.
-func (d *Dataplane) openWire(key wgtypes.Key, port uint16) (w *wire, err error) {
+// openWire creates the link in the transit namespace, or takes the one that an earlier process has left there. Its
+// socket is in the namespace from which it was created, the host's.
+func (d *Dataplane) openWire(key wgtypes.Key, port uint16, exists bool) (w *wire, err error) {
 	w = &wire{name: d.wireName()}
-	if w.fw, err = openFirewall(d.ns, w.name); err != nil {
-		return nil, fmt.Errorf("nftables: %w", err)
-	}
 	attrs := netlink.NewLinkAttrs()
-	attrs.Name, attrs.MTU = w.name, wireMTU
-	if _, missing := d.home.LinkByName(w.name); missing != nil {
+	attrs.Name, attrs.MTU, attrs.Namespace = w.name, wireMTU, netlink.NsFd(d.transit.ns)
+	if !exists {
 		if unsupported := d.home.LinkAdd(&netlink.Wireguard{LinkAttrs: attrs}); unsupported != nil {
 			d.cfg.Log.Warn("the kernel has no WireGuard, so this process encrypts: instances on different nodes cannot reach each other while it does not run", "cause", unsupported)
-			if err := inside(d.ns, func() error { return w.serve(port, d.cfg.Log) }); err != nil {
+			if err := inside(d.transit.ns, func() error { return w.serve(d.ns, port, d.cfg.Log) }); err != nil {
 				return nil, err
 			}
 		}
@@ -55,7 +55,7 @@ func (d *Dataplane) openWire(key wgtypes.Key, port uint16) (w *wire, err error) 
 		number := int(port)
 		config.ListenPort = &number
 	}
-	err = inside(d.ns, func() error {
+	err = inside(d.transit.ns, func() error {
 		if w.client, err = wgctrl.New(); err != nil {
 			return err
 		}
@@ -91,16 +91,26 @@ func steady(link tun.Device) steadyLink {
 // Events has the changes of the link's MTU.
 func (s steadyLink) Events() <-chan tun.Event { return s.events }
 
-// serve runs WireGuard in this process.
-func (w *wire) serve(port uint16, log *slog.Logger) error {
+// MTU implements tun.Device. The link itself would look for its name in the namespace of the process.
+func (steadyLink) MTU() (int, error) { return wireMTU, nil }
+
+// serve runs WireGuard in this process, with its link in the calling thread's namespace and its socket in host.
+func (w *wire) serve(host netns.NsHandle, port uint16, log *slog.Logger) error {
 	link, err := tun.CreateTUN(w.name, wireMTU)
 	if err != nil {
 		return fmt.Errorf("create %s: %w", w.name, err)
 	}
+	var warned atomic.Int64
 	w.device = device.NewDevice(steady(link), conn.NewDefaultBind(), &device.Logger{
-		Verbosef: device.DiscardLogf, Errorf: func(format string, args ...any) { log.Warn("WireGuard: " + fmt.Sprintf(format, args...)) },
+		Verbosef: device.DiscardLogf, Errorf: func(format string, args ...any) {
+			if now := time.Now().Unix(); warned.Swap(now) != now { // without a lease, every packet fails
+				log.Warn("WireGuard: " + fmt.Sprintf(format, args...))
+			}
+		},
 	})
-	err = errors.Join(w.device.IpcSet(fmt.Sprintf("listen_port=%d\n", port)), w.device.Up())
+	err = inside(host, func() error {
+		return errors.Join(w.device.IpcSet(fmt.Sprintf("listen_port=%d\n", port)), w.device.Up())
+	})
 	if err != nil {
 		return errors.Join(fmt.Errorf("start %s: %w", w.name, err), w.close())
 	}

@@ -33,7 +33,7 @@ type Switch struct {
 
 // Present returns nil if Open vSwitch runs, or an error that wraps ErrAbsent.
 func (s Switch) Present() error {
-	for _, tool := range []string{"ovs-vsctl", "ovs-ofctl"} {
+	for _, tool := range []string{"ovs-vsctl", "ovs-ofctl", "ovs-appctl"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			return fmt.Errorf("%w (%w)", ErrAbsent, err)
 		}
@@ -41,14 +41,21 @@ func (s Switch) Present() error {
 	if err := dial(filepath.Join(s.dir(), "db.sock")); err != nil {
 		return fmt.Errorf("%w (%w)", ErrAbsent, err)
 	}
+	_, err := s.control()
+	return err
+}
+
+// control returns the control socket of ovs-vswitchd.
+func (s Switch) control() (string, error) {
 	controls, err := filepath.Glob(filepath.Join(s.dir(), "ovs-vswitchd.*.ctl")) // those of processes that were killed stay
 	if err != nil {
-		return err
+		return "", err
 	}
-	if !slices.ContainsFunc(controls, func(path string) bool { return dial(path) == nil }) {
-		return fmt.Errorf("%w (ovs-vswitchd does not answer)", ErrAbsent)
+	i := slices.IndexFunc(controls, func(path string) bool { return dial(path) == nil })
+	if i < 0 {
+		return "", fmt.Errorf("%w (ovs-vswitchd does not answer)", ErrAbsent)
 	}
-	return nil
+	return controls[i], nil
 }
 
 func dial(socket string) error {
@@ -166,6 +173,24 @@ func (s Switch) ports(first []string) (names []string, numbers map[string]int, e
 // SetFlows makes these the only flows of the bridge. It sends the differences alone, as one transaction.
 func (s Switch) SetFlows(flows []string) error {
 	_, err := s.run([]byte(strings.Join(flows, "\n")+"\n"), "ovs-ofctl", patience, "--bundle", "replace-flows", s.Bridge, "-")
+	return err
+}
+
+// LimitConnections limits the tracked connections in each of these zones.
+func (s Switch) LimitConnections(zones []int, most int) error {
+	control, err := s.control()
+	if err != nil {
+		return err
+	}
+	datapath := "system@ovs-system"
+	if Userspace() {
+		datapath = "netdev@ovs-netdev"
+	}
+	args := []string{patience, "--target=" + control, "dpctl/ct-set-limits", datapath}
+	for _, zone := range zones {
+		args = append(args, fmt.Sprintf("zone=%d,limit=%d", zone, most))
+	}
+	_, err = s.run(nil, "ovs-appctl", args...)
 	return err
 }
 

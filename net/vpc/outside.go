@@ -27,7 +27,7 @@ var (
 	OutsideRange = netip.PrefixFrom(netip.AddrFrom4([4]byte{169, 254, 64, 0}), 18)
 )
 
-// MACs of the two ends. They can be the same everywhere, because each link has two ends only.
+// MACs of the two ends. They can be the same everywhere, because each link has two ends only. See also UplinkMAC.
 const (
 	HostEndMAC      = "0a:00:00:00:00:02"
 	NamespaceEndMAC = "0a:00:00:00:00:03"

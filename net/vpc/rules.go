@@ -9,7 +9,7 @@ import (
 
 // Ruleset is one table of a namespace's firewall, in the terms of nft's language.
 type Ruleset struct {
-	Family string  // inet, arp
+	Family string  // inet, arp, netdev
 	Sets   []Set   // ordered by name
 	Chains []Chain // ordered by creation: a chain comes before those that jump to it
 }
@@ -41,6 +41,9 @@ const (
 	ICMPCode       Field = "icmp code"
 	SixICMPType    Field = "icmpv6 type"
 	SixICMPCode    Field = "icmpv6 code"
+	CTStatus       Field = "ct status"
+	Priority       Field = "meta priority"
+	VNI            Field = "vxlan vni"
 	// Mark is that of the packet's connection.
 	Mark Field = "ct mark"
 	// InnerDestination is that of the packet that an ICMP error is about.
@@ -55,15 +58,16 @@ const (
 
 // Set is a named set of values of its fields, or a map from values to verdicts or addresses.
 type Set struct {
-	Name      string
-	Key       []Field
-	Verdicts  bool
-	Addresses bool
-	Targets   bool      // a map to IPv4 addresses and ports
-	Ranges    bool      // its members are ranges, "10.0.0.0/8", of which none overlaps another
-	Counters  bool      // rules add the elements, which have a counter
-	Rates     bool      // rules add the elements, which limit a rate
-	Elements  []Element // in order
+	Name        string
+	Key         []Field
+	Verdicts    bool
+	Addresses   bool
+	Targets     bool      // a map to IPv4 addresses and ports
+	Ranges      bool      // its members are ranges, "10.0.0.0/8", of which none overlaps another
+	Counters    bool      // rules add the elements, which have a counter
+	Rates       bool      // rules add the elements, which limit a rate
+	Connections bool      // rules add the elements, which count connections
+	Elements    []Element // in order
 }
 
 // Maps tells whether the set is a map.
@@ -79,7 +83,8 @@ type Element struct {
 // Chain is a list of rules. Packets enter a chain with a hook directly, and one without a hook by a jump.
 type Chain struct {
 	Name     string
-	Hook     string // prerouting, input, forward, postrouting; "": none
+	Hook     string // ingress, prerouting, input, forward, postrouting; "": none
+	Device   string // the link of an ingress hook
 	NAT      bool   // it changes addresses
 	Priority int
 	Drop     bool // the policy for packets that no rule decides
@@ -127,6 +132,13 @@ const (
 	SetMark Verdict = "mark"
 	// SetDSCP is like it, and writes the number into an IPv4 packet.
 	SetDSCP Verdict = "dscp"
+	// SetPriority is like it, and sets the packet's priority.
+	SetPriority Verdict = "priority"
+	// Claim has the host take a packet that is addressed to another MAC.
+	Claim Verdict = "pkttype host"
+	// DropOver, followed by a number, counts the connection in the set of the last match, and drops the packet if its
+	// element has more connections than that.
+	DropOver Verdict = "drop-over"
 	// Count counts the packet in the set of the last match, and returns from the chain.
 	Count Verdict = "count"
 	// AcceptFew accepts one packet a second, and a few more at first, for each element of the set of the last match.
