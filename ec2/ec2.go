@@ -139,6 +139,10 @@ type Config struct {
 
 	// Upgraded tells whether every node knows the records of this version; see base.Config.
 	Upgraded func() bool
+	// ClosedDefaultVPC reports whether default VPCs stay without an internet gateway. Nil: they get one.
+	ClosedDefaultVPC func(*fsm.View) bool
+	// InstanceIDNames reports whether the IDs of new instances have A records by default. Nil: they do not.
+	InstanceIDNames func(*fsm.View) bool
 	// Trace says why a packet passes the networks; see base.Config.
 	Trace func(v *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error)
 	// NodeLostAfter is how long a node must be dead before another carries out its imports and exports, and, while some nodes have an older version, before
@@ -160,7 +164,10 @@ func New(cfg Config) *Service {
 	if cfg.ExpiryClock == nil {
 		cfg.ExpiryClock = cfg.Clock
 	}
-	core := base.New(base.Config{Region: cfg.Region, Control: cfg.Control, Clock: cfg.Clock, Rand: cfg.Rand, Log: cfg.Log, Upgraded: cfg.Upgraded, Trace: cfg.Trace})
+	core := base.New(base.Config{
+		Region: cfg.Region, Control: cfg.Control, Clock: cfg.Clock, Rand: cfg.Rand, Log: cfg.Log,
+		Upgraded: cfg.Upgraded, Trace: cfg.Trace, ClosedDefaultVPC: cfg.ClosedDefaultVPC,
+	})
 	cfg.Control = inTime{core.Control, cfg.Control}
 	if cfg.NodeLostAfter == 0 {
 		cfg.NodeLostAfter = time.Minute

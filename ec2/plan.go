@@ -347,13 +347,17 @@ type assembly struct {
 	keepers     []keeper
 	reservation string
 	metadata    fsm.MetadataOptions
-	standard    bool // their CPU credits
+	standard    bool  // their CPU credits
+	nameA       *bool // the default of fsm.Instance.NameA
 }
 
 func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInstances, error) {
 	var err error
 	if a.reservation, err = s.NewID("r"); err != nil {
 		return nil, err
+	}
+	if s.cfg.InstanceIDNames == nil || !s.cfg.InstanceIDNames(v) {
+		a.nameA = new(false)
 	}
 	cmd := &fsm.LaunchInstances{Capacity: capacities(a.nodes)}
 	if l.once != nil {
@@ -410,7 +414,7 @@ func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n
 		Zone: node.Zone, Node: node.ID, VPC: a.site.vpc, Subnet: subnet.ID, Interface: nic.ID, Address: a.addresses[n],
 		KeyName: a.key.Name, PublicKey: a.key.PublicKey, UserData: l.userData, Metadata: a.metadata,
 		OnShutdown: l.onShutdown, Launched: now, Created: now, Changed: now, Protected: l.protected, Unstopped: l.unstopped, Detailed: l.detailed, StaysDown: l.staysDown, Standard: a.standard,
-		NameA: cmp.Or(l.names.EnableResourceNameDnsARecord, subnet.NameA, new(false)), NameAAAA: cmp.Or(l.names.EnableResourceNameDnsAAAARecord, subnet.NameAAAA),
+		NameA: cmp.Or(l.names.EnableResourceNameDnsARecord, subnet.NameA, a.nameA), NameAAAA: cmp.Or(l.names.EnableResourceNameDnsAAAARecord, subnet.NameAAAA),
 		NamedByID:      cmp.Or(l.names.HostnameType, network.HostnameType(subnet.NamedByID)) == types.HostnameTypeResourceName,
 		PlacementGroup: a.group, Partition: node.partition, CapacityReservation: node.reservation, CapacityPreference: l.capacity.preference, CapacityTarget: l.capacity.target,
 	}

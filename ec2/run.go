@@ -31,7 +31,7 @@ type duty struct {
 func (s *Service) Run(ctx context.Context) error {
 	builders := map[fsm.SnapshotID]sight{}
 	duties := []duty{
-		{do: s.GiveNetworks, tables: []fsm.AnyTable{fsm.AccountTable, fsm.Subnets, fsm.Members}},
+		{do: s.GiveNetworks, tables: []fsm.AnyTable{fsm.ClusterTable, fsm.AccountTable, fsm.Subnets, fsm.Members}},
 		{do: s.prune},
 		{do: s.expireRecycled},
 		{do: s.tendReservations, tables: []fsm.AnyTable{fsm.HostLeases, fsm.Members}},

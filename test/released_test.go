@@ -64,6 +64,9 @@ func TestDirectoriesOfEachReleaseOpenWhole(t *testing.T) {
 			t.Cleanup(func() { must(t, c.Kill()) })
 			must(t, c.StartAll(soon(t)))
 			has(t, c.Nodes[0].Endpoint(), made)
+			if name != "three-0.2.0" {
+				keepsFirstDefaults(t, c.Nodes[0])
+			}
 			must(t, c.Stop(soon(t)))
 			must(t, c.StartAll(soon(t)))
 			must(t, c.Check(soon(t)))

@@ -95,6 +95,8 @@ type Config struct {
 	Clock   func() time.Time
 	Log     *slog.Logger
 
+	Unthrottled func() bool // whether volumes may exceed the performance of their type; nil: never
+
 	StopTimeout      time.Duration // from the power button to the kill, for a stop or a reboot; default 1 minute
 	TerminateTimeout time.Duration // the same for a termination; default 3 s
 	LaunchTimeout    time.Duration // how long a launch is retried; default 2 minutes

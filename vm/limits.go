@@ -78,8 +78,15 @@ type limited struct {
 	limits     limits
 }
 
+func (g *guest) wantedLimits(x fsm.Volume) limits {
+	if g.a.cfg.Unthrottled != nil && g.a.cfg.Unthrottled() {
+		return limits{}
+	}
+	return limitsOf(x)
+}
+
 func (g *guest) hasLimits(x fsm.Volume) bool {
-	return g.limited[x.ID] == limited{x.GuestGeneration(), limitsOf(x)}
+	return g.limited[x.ID] == limited{x.GuestGeneration(), g.wantedLimits(x)}
 }
 
 // limitVolume has QEMU give a volume the performance of its record. A limit that QEMU has already is not set again, because that would fill
@@ -88,7 +95,7 @@ func (g *guest) limitVolume(ctx context.Context, x fsm.Volume) error {
 	if g.hasLimits(x) {
 		return nil
 	}
-	device, want := "/machine/peripheral/"+g.deviceOf(x.ID, x.GuestGeneration())+"/virtio-backend", limitsOf(x)
+	device, want := "/machine/peripheral/"+g.deviceOf(x.ID, x.GuestGeneration())+"/virtio-backend", g.wantedLimits(x)
 	has, err := g.limitsIn(ctx, device)
 	if err != nil {
 		return err

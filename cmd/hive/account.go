@@ -54,7 +54,11 @@ Examples:
 func showRootKey(c *cli.Context, key admin.RootKey) error {
 	return outputOf(c).answer(key, func(w io.Writer) {
 		fmt.Fprintf(w, "Account %s (%s). Its root user's key, shown this once:\n", key.AccountID, orDash(key.Name))
-		fmt.Fprintf(w, "  export AWS_ACCESS_KEY_ID=%s\n  export AWS_SECRET_ACCESS_KEY=%s\n%s", key.AccessKey, key.Secret, endpointNote)
+		fmt.Fprintf(w, "  export AWS_ACCESS_KEY_ID=%s\n  export AWS_SECRET_ACCESS_KEY=%s\n", key.AccessKey, key.Secret)
+		if key.Region != "" { // a daemon of an older version does not send it
+			fmt.Fprintf(w, "  export AWS_REGION=%[1]s\n  export AWS_DEFAULT_REGION=%[1]s\n", key.Region)
+		}
+		fmt.Fprint(w, endpointNote)
 	})
 }
 

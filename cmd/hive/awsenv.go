@@ -17,12 +17,15 @@ type awsEnv struct {
 	endpoint, accessKey, secretKey, region, ca string
 }
 
-// envNames lists the environment variables of an awsEnv in the order in which they are printed.
-var envNames = [...]string{"AWS_ENDPOINT_URL", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_DEFAULT_REGION", "AWS_CA_BUNDLE"}
+// envNames lists the environment variables of an awsEnv in the order in which they are printed. Most SDKs read
+// only AWS_REGION, and botocore only AWS_DEFAULT_REGION.
+var envNames = [...]string{
+	"AWS_ENDPOINT_URL", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_CA_BUNDLE",
+}
 
 func (e awsEnv) vars() map[string]string {
 	m := map[string]string{}
-	for i, v := range [...]string{e.endpoint, e.accessKey, e.secretKey, e.region, e.ca} {
+	for i, v := range [...]string{e.endpoint, e.accessKey, e.secretKey, e.region, e.region, e.ca} {
 		m[envNames[i]] = v
 	}
 	return m

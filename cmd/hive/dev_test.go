@@ -17,7 +17,11 @@ import (
 )
 
 // TestRealNodes runs scripts against real daemons on the standard ports of loopback addresses.
-func TestRealNodes(t *testing.T) {
+func TestRealNodes(t *testing.T) { runRealNodes(t, "dev") }
+
+func TestDevStartOnAReleasedDirectory(t *testing.T) { runRealNodes(t, "released") }
+
+func runRealNodes(t *testing.T, scripts string) {
 	const inside = "HIVE_TEST_INSIDE"
 	if os.Getenv(inside) != "" {
 		if err := loopbackUp(); err != nil {
@@ -29,10 +33,12 @@ func TestRealNodes(t *testing.T) {
 	cmds := scriptCommands()
 	maps.Copy(cmds, map[string]func(*testscript.TestScript, bool, []string){"fromjson": fromJSON, "eventually": eventually})
 	testscript.Run(t, testscript.Params{
-		Dir: filepath.Join("testdata", "dev"), Cmds: cmds, RequireExplicitExec: true,
+		Dir: filepath.Join("testdata", scripts), Cmds: cmds, RequireExplicitExec: true,
 		Setup: func(env *testscript.Env) error {
 			env.Defer(func() { killAll(t, env.WorkDir) })
-			return emptyHome(env)
+			released, err := filepath.Abs("../../test/testdata/released")
+			env.Setenv("RELEASED", released)
+			return errors.Join(err, emptyHome(env))
 		},
 	})
 }

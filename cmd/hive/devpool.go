@@ -43,6 +43,14 @@ func (cl *devCluster) addPool(ctx context.Context, d *daemon) (reason string, er
 		cl.Pool = have[0].Range
 		return "", cl.write()
 	}
+	var settings admin.Settings
+	if err := d.client.Do(ctx, "GET", "/v1/settings", nil, &settings); err != nil {
+		return "", err
+	}
+	if closed := (admin.Setting{Key: "compat.closed-default-vpc", Value: "true"}); slices.Contains(settings.Values, closed) {
+		return fmt.Sprintf("default VPCs are closed, as in version 0.1.0. To open them, run "+
+			"`hive cluster settings --hive-dir %s %s=false`, then `hive dev start`", shellQuote(d.dir), closed.Key), nil
+	}
 	taken, err := takenRanges()
 	if err != nil {
 		return "", err

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
+	"hive/fsm"
 	"hive/internal/admin"
 	"hive/internal/cluster"
 	"hive/internal/diagnosis"
@@ -193,8 +194,33 @@ func (s *devStart) run(ctx context.Context) error {
 			return err
 		}
 	}
-	s.noPool, err = s.cl.addPool(ctx, daemons[0])
+	upgraded, err := awaitUpgrade(ctx, daemons)
+	switch {
+	case err != nil:
+	case upgraded:
+		s.noPool, err = s.cl.addPool(ctx, daemons[0])
+	case s.cl.Pool == "":
+		s.noPool = "some nodes still run an older version: run `hive dev stop`, then `hive dev start`"
+	}
 	return err
+}
+
+// awaitUpgrade waits until a cluster that an older version has created accepts this version's commands. It returns
+// false at once if a daemon of an older version is still running.
+func awaitUpgrade(ctx context.Context, daemons []*daemon) (bool, error) {
+	for _, d := range daemons {
+		older := false
+		err := d.await(ctx, func(s admin.Status) bool { older = s.Level < fsm.Level; return true })
+		if err != nil || older {
+			return false, err
+		}
+	}
+	for _, d := range daemons {
+		if err := d.await(ctx, func(s admin.Status) bool { return s.InUse >= fsm.Level }); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 func (s *devStart) join(ctx context.Context, first *daemon, n devNode, token string) error {

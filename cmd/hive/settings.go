@@ -33,6 +33,12 @@ func settingsCommand() *cli.Command {
   volumes.replace-after=1h         how long a node must be dead before other nodes replace its copies of volumes' logs
   throttle.ec2:RunInstances=5/20   calls per second of an account / how many at once; also ec2:* and *
 
+An upgrade from 0.1.0 keeps that version's behaviour with s3.acls=true and these. Set each to false to opt in:
+
+  compat.closed-default-vpc=true   default VPCs get no internet gateway
+  compat.instance-id-names=true    the name i-….compute.internal of a new instance resolves by default
+  compat.unthrottled-volumes=true  volumes can exceed the IOPS and throughput of their type
+
 Examples:
   hive cluster settings
   hive cluster settings 'throttle.*=100/200' audit.days=30

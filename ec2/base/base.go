@@ -27,6 +27,8 @@ type Config struct {
 	// Upgraded tells whether every node knows the records of this version, so that they can be written without anybody asking
 	// for them. Nil: every node does.
 	Upgraded func() bool
+	// ClosedDefaultVPC reports whether default VPCs stay without an internet gateway. Nil: they get one.
+	ClosedDefaultVPC func(*fsm.View) bool
 	// Trace says why a packet passes the networks, or where it stops. Nil: nobody can say.
 	Trace func(v *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error)
 }

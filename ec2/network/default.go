@@ -94,7 +94,7 @@ func (s *Service) nextDefault(v *fsm.View, owner fsm.AccountID) (fsm.Command, er
 	if err := fsm.CompleteVPC(d, &vpc, s.NewID); err != nil {
 		return nil, err
 	}
-	if cmd := d.Command(); cmd != nil || vpc.Online {
+	if cmd := d.Command(); cmd != nil || vpc.Online || s.ClosedDefaultVPC != nil && s.ClosedDefaultVPC(v) {
 		return cmd, nil
 	}
 	err := s.online(d, vpc)
@@ -102,7 +102,7 @@ func (s *Service) nextDefault(v *fsm.View, owner fsm.AccountID) (fsm.Command, er
 }
 
 // online gives a default VPC its internet gateway, its main route table the route to it, and the default DHCP options. It does so once:
-// what the account changes afterwards stays.
+// what the account changes afterwards stays, and so does a gateway or a default route that it has added before.
 func (s *Service) online(d *fsm.Draft, vpc fsm.VPC) error {
 	id, err := s.NewID("igw")
 	if err != nil {
@@ -116,9 +116,12 @@ func (s *Service) online(d *fsm.Draft, vpc fsm.VPC) error {
 		}
 	}
 	fsm.VPCs.Save(d, vpc.ID, vpc)
+	for range fsm.InternetGateways.ReadBy(d, fsm.ByVPC, string(vpc.ID)) {
+		return nil
+	}
 	fsm.InternetGateways.Save(d, fsm.InternetGatewayID(id), fsm.InternetGateway{ID: fsm.InternetGatewayID(id), Account: vpc.Account, VPC: vpc.ID, Given: true})
 	for _, t := range fsm.RouteTables.ReadBy(d, fsm.ByVPC, string(vpc.ID)) {
-		if t.IsMain() {
+		if t.IsMain() && !slices.ContainsFunc(t.Routes, func(r fsm.Route) bool { return r.To == anywhere }) {
 			t.Routes = append(t.Routes, fsm.Route{To: anywhere, Target: id})
 			fsm.RouteTables.Save(d, t.ID, t)
 		}

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"sync/atomic"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -63,5 +64,44 @@ func TestRouteTablesWaitUntilEveryNodeKnowsThem(t *testing.T) {
 	upgraded = true
 	if n := count(); n != 1 {
 		t.Errorf("%d route tables afterwards", n)
+	}
+}
+
+func TestAClosedDefaultVPCGetsItsGatewayOnlyAfterOptIn(t *testing.T) {
+	for _, ownGateway := range []bool{false, true} {
+		r, ctx := newRig(t), t.Context()
+		check := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		var closed atomic.Bool
+		closed.Store(true)
+		r.service.ClosedDefaultVPC = func(*fsm.View) bool { return closed.Load() }
+		want := func(gateways, routes int) (vpc *string) {
+			t.Helper()
+			check(r.service.EnsureDefaultVPC(ctx, ec2test.AliceID))
+			g, err := r.Client.DescribeInternetGateways(ctx, &sdk.DescribeInternetGatewaysInput{})
+			check(err)
+			tables, err := r.Client.DescribeRouteTables(ctx, &sdk.DescribeRouteTablesInput{})
+			check(err)
+			if got := len(tables.RouteTables[0].Routes); len(g.InternetGateways) != gateways || got != routes {
+				t.Errorf("%d gateways and %d routes, want %d and %d", len(g.InternetGateways), got, gateways, routes)
+			}
+			return tables.RouteTables[0].VpcId
+		}
+		vpc, routes := want(0, 1), 2
+		if ownGateway {
+			made, err := r.Client.CreateInternetGateway(ctx, &sdk.CreateInternetGatewayInput{})
+			check(err)
+			_, err = r.Client.AttachInternetGateway(ctx, &sdk.AttachInternetGatewayInput{
+				InternetGatewayId: made.InternetGateway.InternetGatewayId, VpcId: vpc,
+			})
+			check(err)
+			routes = 1
+		}
+		closed.Store(false)
+		want(1, routes)
 	}
 }

@@ -18,6 +18,8 @@ type Status struct {
 	Region     string        `json:"region"`
 	Node       fsm.NodeID    `json:"node_id"`
 	Version    string        `json:"version"`
+	Level      int           `json:"level,omitempty"`         // fsm.Level of this version
+	InUse      int           `json:"cluster_level,omitempty"` // lower than Level until all nodes are upgraded
 	Formed     bool          `json:"formed"`
 	TargetSize int           `json:"target_size"`
 	Epoch      uint64        `json:"epoch"` // of the settings bundle that this node has written
@@ -297,6 +299,7 @@ type RootKey struct {
 	Name      string        `json:"name,omitempty"`
 	AccessKey string        `json:"access_key_id"`
 	Secret    string        `json:"secret_access_key"`
+	Region    string        `json:"region,omitempty"`
 }
 
 // AccountChange is the body of PATCH /v1/accounts/{id or name}. A nil field stays unchanged.

@@ -54,6 +54,8 @@ type Tuning struct {
 	// TracesURL is the collector of OpenTelemetry that gets traces of requests, and TracesShare how many of a hundred are traced.
 	TracesURL   string  `json:"traces_url,omitempty"`
 	TracesShare float64 `json:"traces_share,omitempty"`
+
+	Compat Compat `json:"compat,omitzero"`
 }
 
 // TracesPercent returns how many requests of a hundred are traced.
@@ -97,6 +99,7 @@ func (t Tuning) Settings() [][2]string {
 		{"s3.acls", yes(t.PublicBuckets)}, {"s3.day", duration(t.LifecycleDay)}, {"s3.replication", number(t.ReplicationRate)}, {"sts.issuer", t.Issuer},
 		{"traces.percent", fraction(t.TracesShare)}, {"traces.url", t.TracesURL},
 		{"volumes.replace-after", duration(t.ReplaceAfter)}}
+	out = append(out, t.Compat.settings()...)
 	for _, action := range slices.Sorted(maps.Keys(t.Throttle)) {
 		r := t.Throttle[action]
 		out = append(out, [2]string{"throttle." + action, strconv.FormatFloat(r.PerSecond, 'g', -1, 64) + "/" + strconv.Itoa(r.Burst)})
@@ -160,6 +163,9 @@ func (t *Tuning) Set(key, value string) error {
 	isNumber := err == nil && n >= 0
 	if action, ok := strings.CutPrefix(key, "throttle."); ok {
 		return t.setThrottle(action, value, bad)
+	}
+	if strings.HasPrefix(key, "compat.") {
+		return t.Compat.set(key, value, bad)
 	}
 	switch key {
 	case "audit.days":
@@ -328,6 +334,15 @@ func (t *Tuning) setThrottle(action, value string, bad func(string) error) error
 
 // Tune changes settings under the next epoch.
 func (r *Registry) Tune(ctx context.Context, edit func(*Tuning) error) error {
+	return r.tune(ctx, func(v *fsm.View, t *Tuning) error {
+		if err := edit(t); err != nil {
+			return err
+		}
+		return t.checkReadable(v)
+	})
+}
+
+func (r *Registry) tune(ctx context.Context, edit func(*fsm.View, *Tuning) error) error {
 	for {
 		var cmd *fsm.ChangeSettings
 		err := r.Group.View(func(v *fsm.View) error {
@@ -339,7 +354,7 @@ func (r *Registry) Tune(ctx context.Context, edit func(*Tuning) error) error {
 			if err != nil {
 				return err
 			}
-			if err := edit(&b.Tuning); err != nil {
+			if err := edit(v, &b.Tuning); err != nil {
 				return err
 			}
 			b.Epoch++

@@ -31,6 +31,8 @@ func (n *Node) openEC2(volumes *ebs.Manager, objects *s3.Service) (*ec2.Service,
 		Objects: objectReader{objects}.open, Unpack: image.Unpack, ToRaw: toRaw, Store: exportStore{objects, n.cfg.Region}, Blocks: snapshotBlocks{volumes}, FromRaw: image.FromRaw, Scratch: n.dir.path("scratch"), Room: n.scratchRoom, Leader: n.control.IsLeader,
 		Replicas: ebs.LogCopies, NodeLostAfter: nodeLostAfter, Stalled: stalledVolumes{n, volumes}.ask, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
 		Dictionary: uefivars.HostDictionary, Upgraded: n.upgraded, Trace: n.trace, MayUseKey: n.mayUseKey(),
+		ClosedDefaultVPC: func(v *fsm.View) bool { return n.tuningAt(v).Compat.ClosedDefaultVPC },
+		InstanceIDNames:  func(v *fsm.View) bool { return n.tuningAt(v).Compat.InstanceIDNames },
 	})
 	return service, ec2.NewDirect(service, snapshotBlocks{volumes})
 }

@@ -138,6 +138,8 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 		wrap = []string{n.opts.Program, "exec-guest"}
 	}
 	agent, err := vm.New(vm.Config{
+		Unthrottled: func() bool { return n.tuningNow().Compat.UnthrottledVolumes },
+
 		Node: n.cfg.Node, Dir: n.dir.path("vm"), RunDir: n.cfg.runDir(n.dir), Control: n.control,
 		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: agents{n}, Wrap: wrap, GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
 	})

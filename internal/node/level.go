@@ -87,6 +87,11 @@ func (n *Node) keepLevel(ctx context.Context) error {
 		}
 		ctx, cancel := context.WithTimeout(ctx, proposePatience)
 		defer cancel()
+		if have == 1 && now >= 3 {
+			if err := n.registry.KeepFirstDefaults(ctx); err != nil && !errors.Is(err, fsm.ErrExists) {
+				return err
+			}
+		}
 		if err := n.control.Propose(ctx, &fsm.RaiseLevel{Level: now}); err != nil && !errors.Is(err, fsm.ErrExists) {
 			return err
 		}

@@ -30,8 +30,8 @@ func (n *Node) runMembership(ctx context.Context) error {
 		Group: n.control, Node: n.cfg.Node, Epoch: n.epoch.Load(), Log: n.log,
 		Write: func(raw []byte) error { return n.dir.write(fileBundle, raw, 0o644) },
 		Believed: func(b cluster.Bundle) {
+			n.tune(&b.Tuning) // before the epoch: see tuningAt
 			n.epoch.Store(b.Epoch)
-			n.tune(&b.Tuning)
 			n.log.Info("settings", "epoch", b.Epoch, "members", len(b.Members))
 		},
 	}
@@ -77,8 +77,8 @@ func (n *Node) readBundle() error {
 		n.log.Warn("the settings on disk are not believed and will be written again", "file", n.dir.path(fileBundle), "err", err)
 		return nil
 	}
-	n.epoch.Store(b.Epoch)
 	n.tune(&b.Tuning)
+	n.epoch.Store(b.Epoch)
 	return nil
 }
 

@@ -236,7 +236,7 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	s3cfg := s3.Config{
 		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Index: index, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		MayList: n.mayList(), MaySee: n.maySee(), Agreed: n.expiryTime, Keys: n.keys,
-		PublicBuckets: func() bool { return n.tuning.Load().PublicBuckets },
+		PublicBuckets: func() bool { return n.tuningNow().PublicBuckets },
 	}
 	var service *s3.Service
 	store, err := shard.Open(ctx, shard.Config{

@@ -147,7 +147,10 @@ func (o *Operator) CreateAccount(ctx context.Context, req admin.NewAccount) (adm
 	if err != nil {
 		return admin.RootKey{}, err
 	}
-	return admin.RootKey{AccountID: made.AccountID, Name: req.Name, AccessKey: made.AccessKeyID, Secret: made.SecretAccessKey}, nil
+	return admin.RootKey{
+		AccountID: made.AccountID, Name: req.Name, AccessKey: made.AccessKeyID, Secret: made.SecretAccessKey,
+		Region: o.cfg.Region,
+	}, nil
 }
 
 // CreateRootKey creates another access key for an account's root user.
@@ -171,7 +174,10 @@ func (o *Operator) CreateRootKey(ctx context.Context, account string) (admin.Roo
 	if err != nil {
 		return admin.RootKey{}, err
 	}
-	return admin.RootKey{AccountID: a.ID, Name: a.Name, AccessKey: made.AccessKeyID, Secret: made.SecretAccessKey}, nil
+	return admin.RootKey{
+		AccountID: a.ID, Name: a.Name, AccessKey: made.AccessKeyID, Secret: made.SecretAccessKey,
+		Region: o.cfg.Region,
+	}, nil
 }
 
 // RotateDataKey gives an account a new key, which seals the keys of the volumes that are made from now on.

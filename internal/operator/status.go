@@ -30,6 +30,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 		warn("this node has not caught up with its cluster yet: is a member reachable?")
 	}
 	out.Warnings = append(out.Warnings, known.keys...)
+	out.Level, out.InUse = fsm.Level, known.cluster.Level
 	out.Formed, out.TargetSize = known.cluster.Formed, known.cluster.TargetSize
 	out.Guests, out.Repair, out.Places = known.guests, known.repair, known.places
 	out.Backlogs, out.Untold, out.VolumeLogs = known.backlogs, known.untold, known.logs
