@@ -42,6 +42,19 @@ type KeyRotation struct {
 	Until int64 `cbor:"9,keyasint,omitempty"` // when KeyRest ends, in Unix seconds
 
 	Vouched []byte `cbor:"7,keyasint,omitempty"` // signature of the old key for settings, by which nodes believe the new one
+
+	// Chain has the successive keys for settings, oldest first. A node that has missed rotations follows it to verify
+	// that it is no member any more.
+	Chain []KeyLink `cbor:"10,keyasint,omitempty"`
+	// Again starts another rotation when this one ends, with AgainHasty as its Hasty.
+	Again      bool `cbor:"11,keyasint,omitempty"`
+	AgainHasty bool `cbor:"12,keyasint,omitempty"`
+}
+
+// KeyLink is a public key for settings, signed by its predecessor.
+type KeyLink struct {
+	Key       []byte `cbor:"1,keyasint"`
+	Signature []byte `cbor:"2,keyasint"`
 }
 
 // Running reports whether nodes have something to do.

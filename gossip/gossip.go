@@ -172,11 +172,15 @@ const rejoinEvery = 2 * time.Second
 // the members known, asked again whenever fewer nodes are alive than there are seeds.
 func (g *Gossip) Run(ctx context.Context, seeds func() []string) error {
 	for {
-		if missing := g.missing(seeds()); len(missing) > 0 {
-			if _, err := g.list.Join(missing); err != nil {
-				g.cfg.Log.Debug("gossip: some seeds do not answer", "err", err)
-			}
+		var work sync.WaitGroup // memberlist tries seeds in turn, and each dead address takes its whole timeout
+		for _, seed := range slices.Compact(slices.Sorted(slices.Values(g.missing(seeds())))) {
+			work.Go(func() {
+				if _, err := g.list.Join([]string{seed}); err != nil {
+					g.cfg.Log.Debug("gossip: a seed does not answer", "err", err)
+				}
+			})
 		}
+		work.Wait()
 		select {
 		case <-tick.After(rejoinEvery):
 		case <-ctx.Done():

@@ -34,6 +34,12 @@ func choices() []choice {
 			return nil
 		}},
 		{"advertise", func(c node.Config) string { return c.Advertise }, func(c *node.Config, s string) error { c.Advertise = s; return nil }},
+		{"peers", func(c node.Config) string { return strings.Join(c.Peers, ",") }, func(c *node.Config, s string) error {
+			if c.Peers = nil; s != "" {
+				c.Peers = strings.Split(s, ",")
+			}
+			return nil
+		}},
 		{"cap", func(c node.Config) string { return strings.Join(c.Caps, ",") }, func(c *node.Config, s string) error {
 			if c.Caps = nil; s != "" {
 				c.Caps = strings.Split(s, ",")
@@ -84,12 +90,13 @@ func configCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
 		Name: "config", Category: categoryChange, Usage: "show the choices of this node, or change them", ArgsUsage: "[KEY=VALUE …]",
-		Description: `The keys but gpus are flags of ` + "`hive init`" + ` and mean the same. An empty value is the default again. A change is in force
+		Description: `The keys but gpus and peers are flags of ` + "`hive init`" + ` and mean the same. An empty value is the default again. A change is in force
 when the daemon starts the next time. What would break the node is refused. Settings of the whole cluster
 are those of ` + "`hive cluster settings`" + `.
 
   bind=10.0.0.9        IP of every port; the others learn of it by themselves
   advertise=HOST       host or IP under which the others reach this node
+  peers=10.0.0.7       other nodes, if all addresses have changed; needs no restart
   cap=api,s3,ebs       capabilities
   vcpus=32             virtual processors that instances here may be promised
   memory=65536         MiB of memory for them

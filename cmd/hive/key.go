@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -72,6 +73,9 @@ func keyProgress(r admin.KeyRotation) string {
 	if r.Until != 0 {
 		text += ", at the latest at " + time.Unix(r.Until, 0).UTC().Format(time.RFC3339)
 	}
+	if r.Again {
+		text += " (another rotation follows)"
+	}
 	if len(r.Waits) > 0 {
 		text += ", not yet " + words.Listed(r.Waits)
 	}
@@ -121,8 +125,8 @@ func keyRotateHelp() string {
 	}
 	text.WriteString(`
 All nodes get the new key before any uses it, and all use it before the old one goes. So a node that is down delays the
-rotation and loses nothing. The command waits until the rotation is over. If you interrupt it, the nodes go on; repeat it
-or use hive key list to see the progress.
+rotation and loses nothing. The command waits until the rotation is over. If you interrupt it, the nodes go on; use
+hive key list to see the progress.
 
 Examples:
   hive key rotate gossip
@@ -146,11 +150,13 @@ func runKeyRotate(c *cli.Context, o keyRotateOptions) error {
 	for _, e := range keyEffects {
 		if c.Args().First() == string(e.kind) || c.Args().First() == "all" {
 			change.Kinds = append(change.Kinds, e.kind)
-			out.say("%s", e.text)
 		}
 	}
 	if len(change.Kinds) == 0 {
 		return usagef("there are no keys of the kind %q: see `hive key list`", c.Args().First())
+	}
+	if err := announceRotation(c, o.dir, change); err != nil {
+		return err
 	}
 	if err := confirm(c, o.yes); err != nil {
 		return err
@@ -159,6 +165,7 @@ func runKeyRotate(c *cli.Context, o keyRotateOptions) error {
 	if err := ask(c, o.dir, "POST", keysPath, change, &keys); err != nil {
 		return err
 	}
+	kept := keptKeys(keys)
 	bar := out.progress(0)
 	defer bar.close()
 	for !o.noWait {
@@ -180,5 +187,64 @@ func runKeyRotate(c *cli.Context, o keyRotateOptions) error {
 		}
 	}
 	bar.close()
-	return out.answer(keys, func(w io.Writer) { showKeys(w, keys, time.Now()) })
+	for i := range keys {
+		keys[i].Kept = kept[keys[i].Kind] != ""
+	}
+	if err := out.answer(keys, func(w io.Writer) { showKeys(w, keys, time.Now()) }); err != nil || len(kept) == 0 {
+		return err
+	}
+	notice := strings.Join(slices.Sorted(maps.Values(kept)), "\n")
+	if o.end || len(kept) == len(change.Kinds) {
+		return errors.New(notice)
+	}
+	out.say("%s", notice)
+	return nil
+}
+
+const (
+	sealKept = "seal: NOT replaced, because the previous key still opens sessions. " +
+		"Repeat with --end-sessions, or when `hive key list` shows no rotation"
+	sealEndsSessions = "seal: a new key seals all secrets in the cluster's records. All sessions end within a minute. " +
+		"Passwords for events change: hive events credentials ACCOUNT"
+)
+
+// announceRotation says what a change will do to the keys as they are now.
+func announceRotation(c *cli.Context, dir string, change admin.KeyChange) error {
+	out := outputOf(c)
+	var keys []admin.Key
+	if slices.Contains(change.Kinds, fsm.KeySeal) {
+		if err := ask(c, dir, "GET", keysPath, nil, &keys); err != nil {
+			return err
+		}
+	} else if change.EndSessions {
+		out.say("No session ends: --end-sessions needs a rotation of the seal key.")
+	}
+	blocked := slices.ContainsFunc(keys, func(k admin.Key) bool { return k.Rotation != nil && k.Rotation.KeepsSessions })
+	for _, e := range keyEffects {
+		switch {
+		case !slices.Contains(change.Kinds, e.kind):
+		case e.kind == fsm.KeySeal && change.EndSessions:
+			out.say("%s", sealEndsSessions)
+		case e.kind == fsm.KeySeal && blocked:
+			out.say("%s", sealKept)
+		default:
+			out.say("%s", e.text)
+		}
+	}
+	return nil
+}
+
+// keptKeys explains each key that a request did not replace.
+func keptKeys(keys []admin.Key) map[fsm.KeyKind]string {
+	kept := map[fsm.KeyKind]string{}
+	for _, k := range keys {
+		switch {
+		case k.Kept && k.Rotation != nil && k.Rotation.KeepsSessions:
+			kept[k.Kind] = sealKept
+		case k.Kept:
+			kept[k.Kind] = string(k.Kind) + ": NOT replaced, because the last rotation had not ended. " +
+				"Repeat the command when `hive key list` shows no rotation"
+		}
+	}
+	return kept
 }

@@ -25,7 +25,7 @@ func recoverCommand() *cli.Command {
 		Name: "recover", Category: categoryChange, Usage: "go on with the surviving nodes after a majority was lost for good",
 		Description: `For a cluster without a leader whose missing nodes will never come back. First start every node that can still
 start: each may have what the others lack. The command shows what will be missing, and asks.
-It removes the lost nodes for good: they can only join again with an empty directory.
+It removes the lost nodes for good: one that comes back stops, until it joins again with a new token.
 
 Examples:
   hive recover --plan

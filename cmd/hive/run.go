@@ -92,6 +92,7 @@ Examples:
 			&cli.StringSliceFlag{Name: "cap", Usage: "start only these of the node's `CAPABILITIES`"},
 			&cli.StringFlag{Name: "bind", Usage: "`IP` of every port, instead of the one that the node has kept", Destination: &o.bind},
 			&cli.StringFlag{Name: "advertise", Usage: "`HOST` or IP under which the others reach this node now", Destination: &o.advertise},
+			&cli.StringSliceFlag{Name: "peer", Usage: "`HOST` or IP of another node, if the addresses of all have changed"},
 			&cli.StringSliceFlag{Name: "disk", Usage: "`DIRECTORY` where a disk of the node is mounted from now on, if that has changed"},
 			&cli.StringFlag{Name: "log-file", Usage: "`FILE` for the log, kept within 64 MiB with the one before it (default: stderr)", Destination: &o.log.file},
 		}, o.log.flags()...),
@@ -103,7 +104,10 @@ Examples:
 			if err != nil {
 				return err
 			}
-			return runNode(c, node.Options{Dir: o.dir, Disks: disks, Bind: o.bind, Advertise: o.advertise, Caps: c.StringSlice("cap")}, o.log)
+			return runNode(c, node.Options{
+				Dir: o.dir, Disks: disks, Bind: o.bind, Advertise: o.advertise,
+				Caps: c.StringSlice("cap"), Peers: c.StringSlice("peer"),
+			}, o.log)
 		},
 	}
 }

@@ -43,6 +43,9 @@ const (
 	TroubleClockJump = "clock-jump" // the cluster time jumped forward by Cause, and expiry waits for Count more seconds
 	TroubleCADates   = "ca-dates"   // the CA certificate has expired or is not valid yet
 
+	TroubleAddressGone    = "address-gone"    // the host lacks the node's advertised address, which Cause names
+	TroubleAddressChanged = "address-changed" // the node has followed its host to a new address; Cause has both
+
 	TroubleWritesWait  = "writes-wait"  // Volume's writes wait for free space on this node's disk
 	TroubleFlushesWait = "flushes-wait" // Volume's writes wait for a majority of its log replicas
 	TroubleCopyAway    = "copy-away"    // the replica of Volume's log on Copy does not keep up

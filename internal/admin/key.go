@@ -9,6 +9,9 @@ type Key struct {
 	Created     int64        `json:"created"`               // Unix seconds
 	Ends        int64        `json:"ends,omitempty"`        // Unix seconds; when the first certificate ends
 	Rotation    *KeyRotation `json:"rotation,omitempty"`    // while it is rotated
+
+	// Kept is set in the answer of POST /v1/keys if the request starts no rotation, because the last one has not ended.
+	Kept bool `json:"kept,omitempty"`
 }
 
 // KeyRotation tells how far the rotation of a key is.
@@ -21,6 +24,10 @@ type KeyRotation struct {
 	Down  []fsm.NodeID `json:"down"`      // of these, those that do not run
 	// Until is when the old key ends. Until then it only opens sessions, and all else is done. In Unix seconds; 0: there is more to do.
 	Until int64 `json:"until,omitempty"`
+	// Again says that another rotation follows this one.
+	Again bool `json:"again,omitempty"`
+	// KeepsSessions says that the old key stays for its sessions. Another rotation needs KeyChange.EndSessions.
+	KeepsSessions bool `json:"keeps_sessions,omitempty"`
 }
 
 // KeyChange is the body of POST /v1/keys, which begins rotations.

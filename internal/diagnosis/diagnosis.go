@@ -111,6 +111,7 @@ func (d *diagnosis) groups() {
 	case alive <= voters/2:
 		do = fmt.Sprintf("%d of %s are alive and %d are needed: start the others (`hive run` on them), or mend the network to them.",
 			alive, words.Plural(voters, "voter"), voters/2+1)
+		do += " If their addresses have changed, name one: `hive config peers=NEW-IP`."
 	}
 	d.add(fmt.Sprintf("No leader in %s: writes and strong reads are refused here.", words.Listed(lost)), "", do)
 }

@@ -63,7 +63,7 @@ func (d Dir) configure(edit func(*Config) error) (Config, error) {
 			return cfg, err
 		}
 	}
-	if err := errors.Join(checkBind(cfg.Bind), cfg.Limits.check(), cfg.Log.check()); err != nil {
+	if err := errors.Join(checkBind(cfg.Bind), checkPeers(cfg.Peers), cfg.Limits.check(), cfg.Log.check()); err != nil {
 		return cfg, err
 	}
 	if err := usable(cfg.Bind); err != nil {

@@ -13,19 +13,23 @@ import (
 )
 
 // lock prevents a second daemon from using the directory.
-func (n *Node) lock() error {
-	f, err := os.OpenFile(n.dir.path(fileLock), os.O_CREATE|os.O_RDWR, 0o600)
+func (n *Node) lock() (err error) {
+	n.unlock, err = n.dir.lock()
+	return err
+}
+
+func (d Dir) lock() (unlock func() error, err error) {
+	f, err := os.OpenFile(d.path(fileLock), os.O_CREATE|os.O_RDWR, 0o600)
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%s is not a node's directory: begin with `hive init` or `hive join`", n.opts.Dir)
+		return nil, fmt.Errorf("%s is not a node's directory: begin with `hive init` or `hive join`", d)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return errors.Join(fmt.Errorf("%w: another daemon runs on %s", ErrUsed, n.opts.Dir), f.Close())
+		return nil, errors.Join(fmt.Errorf("%w: another daemon runs on %s", ErrUsed, d), f.Close())
 	}
-	n.unlock = f.Close
-	return nil
+	return f.Close, nil
 }
 
 // loadIdentity loads node.json, the node's keys and its certificate.
@@ -38,7 +42,8 @@ func (n *Node) loadIdentity() error {
 		return err
 	}
 	if cfg.Superseded != "" {
-		return errors.New(cfg.Superseded)
+		n.standing.evicted.Store(true) // the last run may have been killed before it stopped its guests
+		return fmt.Errorf("%w: %s", ErrEvicted, cfg.Superseded)
 	}
 	if err := n.override(&cfg); err != nil {
 		return err
@@ -75,7 +80,7 @@ func (n *Node) loadIdentity() error {
 
 // override applies the options of this run on top of node.json.
 func (n *Node) override(cfg *Config) error {
-	if err := checkBind(n.opts.Bind); err != nil {
+	if err := errors.Join(checkBind(n.opts.Bind), checkPeers(n.opts.Peers)); err != nil {
 		return err
 	}
 	if n.opts.Bind != "" {

@@ -163,6 +163,10 @@ func (n *Node) enterEra(ctx context.Context, told gossip.Member) error {
 	if err := n.dir.readJSON(fileRecovery, &order); err == nil && order.Era == told.Meta.Era {
 		return n.startEra(order)
 	}
+	// The roster also tells this node from a replacement with its name. Older versions answer only the question below.
+	if _, err := n.checkRosters(ctx, []string{told.Meta.Addr}); err != nil || n.standing.evicted.Load() {
+		return err
+	}
 	var have eraMembers
 	err := n.getJSON(ctx, "https://"+string(told.Node)+"/era", &have)
 	refused := statusError{}
@@ -178,13 +182,7 @@ func (n *Node) enterEra(ctx context.Context, told gossip.Member) error {
 	if slices.Contains(have.Members, n.cfg.Node) {
 		return n.startEra(recoveryOrder{Era: told.Meta.Era, Seeds: []string{told.Addr}})
 	}
-	why := fmt.Sprintf("the cluster has lost its quorum and was recovered without this node at %s: run `hive join` with a new token on this directory (%s). "+
-		"It keeps the objects that were here", time.Unix(told.Meta.Era, 0).UTC().Format(time.RFC3339), n.opts.Dir)
-	if err := n.rewriteConfig(func(c *Config) { c.Superseded = why }); err != nil {
-		return err
-	}
-	n.log.Error(why)
-	n.stop()
+	n.evict(told.Meta.Era)
 	return nil
 }
 

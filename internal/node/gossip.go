@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"runtime"
+	"slices"
 
 	"hive/fsm"
 	"hive/gossip"
@@ -53,6 +54,7 @@ func (n *Node) announce(change func(*gossip.Meta)) error {
 }
 
 // seeds returns the members' gossip addresses, or those in node.json while this node does not know its cluster.
+// It adds the addresses that searchPeers has found.
 func (n *Node) seeds() []string {
 	out := n.cfg.Seeds
 	err := n.control.Recall(func(v *fsm.View) error {
@@ -66,6 +68,9 @@ func (n *Node) seeds() []string {
 	})
 	if err != nil && !errors.Is(err, raftnode.ErrReplaying) {
 		n.log.Warn("members cannot be read", "err", err)
+	}
+	if found := n.search.seeds.Load(); found != nil {
+		return slices.Concat(*found, out)
 	}
 	return out
 }

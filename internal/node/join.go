@@ -10,13 +10,16 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"hive/fsm"
 	"hive/gossip/discover"
 	"hive/internal/cluster"
+	"hive/internal/vfs"
 	"hive/net/vpc"
+	"hive/shard"
 )
 
 // JoinOptions has an operator's choices for a node that joins.
@@ -56,19 +59,17 @@ func Join(ctx context.Context, o JoinOptions) (Joined, error) {
 	}
 	dir := Dir(o.Dir)
 	have, err := dir.LoadConfig()
-	if err == nil && have.Superseded != "" {
-		if have.Name != o.Name {
-			return Joined{}, fmt.Errorf("%w: %s has objects of %s: join with --node %s to keep them, or choose another --data-dir", ErrUsed, o.Dir, have.Name, have.Name)
-		}
-		o.Progress("keeping the objects of the node that this directory was")
-		if err := dir.retire(); err != nil {
-			return Joined{}, err
-		}
-		have, err = dir.LoadConfig()
-	}
 	switch {
 	case err == nil:
-		return o.resume(have)
+		member, err := o.reuse(ctx, have, token)
+		if err != nil {
+			return Joined{}, err
+		}
+		if member {
+			out := o.answer(have)
+			out.Resumed = true
+			return out, nil
+		}
 	case !errors.Is(err, os.ErrNotExist):
 		return Joined{}, err
 	case dir.exists("raft"):
@@ -77,11 +78,7 @@ func Join(ctx context.Context, o JoinOptions) (Joined, error) {
 	if err := dir.make(); err != nil {
 		return Joined{}, err
 	}
-	host, err := o.find(ctx, token)
-	if err != nil {
-		return Joined{}, err
-	}
-	return o.exchange(ctx, dir, host, token)
+	return o.exchange(ctx, dir, token)
 }
 
 func (o *JoinOptions) normalise() (cluster.JoinToken, error) {
@@ -105,15 +102,6 @@ func (o *JoinOptions) normalise() (cluster.JoinToken, error) {
 	return token, err
 }
 
-func (o JoinOptions) resume(have Config) (Joined, error) {
-	if have.Name != o.Name || have.Region != o.Region || have.Zone != o.Zone {
-		return Joined{}, fmt.Errorf("%w: %s is node %s of cluster %s: choose another --data-dir", ErrUsed, o.Dir, have.Name, have.ClusterID)
-	}
-	out := o.answer(have)
-	out.Resumed = true
-	return out, nil
-}
-
 func (o JoinOptions) answer(c Config) Joined {
 	return Joined{
 		ClusterID: c.ClusterID, Node: c.Node, Dir: o.Dir, Region: c.Region,
@@ -121,31 +109,34 @@ func (o JoinOptions) answer(c Config) Joined {
 	}
 }
 
-// find returns the given address, or discovers a member by multicast.
-func (o JoinOptions) find(ctx context.Context, token cluster.JoinToken) (string, error) {
+// find returns the given address, or discovers members by multicast.
+func (o JoinOptions) find(ctx context.Context, token cluster.JoinToken) (hosts []string, err error) {
 	if o.Host != "" {
 		if _, _, err := net.SplitHostPort(o.Host); err != nil {
-			return net.JoinHostPort(strings.Trim(o.Host, "[]"), ClusterPort), nil
+			return withPort([]string{o.Host}, ClusterPort), nil
 		}
-		return o.Host, nil
+		return []string{o.Host}, nil
 	}
 	o.Progress("looking for cluster " + string(token.Cluster) + " by multicast")
 	found, tried, err := discover.Find(ctx, discover.Query{Interface: o.Interface})
 	if err != nil {
-		return "", fmt.Errorf("nothing could be asked by multicast on %s: give the address of a member with --host HOST:%s, or another interface with --interface: %w",
+		return nil, fmt.Errorf("nothing could be asked by multicast on %s: give the address of a member with --host HOST:%s, or another interface with --interface: %w",
 			strings.Join(tried, ", "), ClusterPort, err)
 	}
 	for _, f := range found {
 		if f.Cluster == token.Cluster {
 			o.Progress("found " + string(f.Node) + " at " + f.Addr)
-			return f.Addr, nil
+			hosts = append(hosts, f.Addr)
 		}
 	}
-	return "", fmt.Errorf("no member of cluster %s answered a multicast question on %s: give the address of one with --host HOST:%s, or another interface with --interface",
+	if len(hosts) > 0 {
+		return hosts, nil
+	}
+	return nil, fmt.Errorf("no member of cluster %s answered a multicast question on %s: give the address of one with --host HOST:%s, or another interface with --interface",
 		token.Cluster, strings.Join(tried, ", "), ClusterPort)
 }
 
-func (o JoinOptions) exchange(ctx context.Context, dir Dir, host string, token cluster.JoinToken) (Joined, error) {
+func (o JoinOptions) exchange(ctx context.Context, dir Dir, token cluster.JoinToken) (Joined, error) {
 	self, err := cluster.NodeID(o.Name)
 	if err != nil {
 		return Joined{}, err
@@ -154,23 +145,29 @@ func (o JoinOptions) exchange(ctx context.Context, dir Dir, host string, token c
 	if err != nil {
 		return Joined{}, err
 	}
-	spki, _, err := cluster.PublicKey(key)
+	spki, keyHash, err := cluster.PublicKey(key)
 	if err != nil {
 		return Joined{}, err
 	}
 	req := cluster.JoinRequest{
 		Announcement: cluster.Announcement{
-			NodeID: self, Addr: net.JoinHostPort(o.Advertise, ClusterPort), Version: Version, Caps: o.Caps, TS: o.Clock().Unix(),
+			NodeID: self, Addr: net.JoinHostPort(o.Advertise, ClusterPort), Version: Version, Caps: o.Caps,
 		},
 		Region: o.Region, Zone: o.Zone, Gossip: net.JoinHostPort(o.Advertise, GossipPort),
 		Names: certHosts(o.Name, o.Bind, o.Advertise), PublicKey: spki, Level: fsm.Level,
 	}
-	disks, err := prepareDisks(o.Dir, self, o.Disks, rand.Reader)
+	disks, err := o.disks(self)
 	if err != nil {
 		return Joined{}, err
 	}
-	o.Progress("asking " + host + " to join cluster " + string(token.Cluster))
-	answer, err := o.ask(ctx, host, token, req)
+	var answer cluster.JoinAnswer
+	var bundle cluster.Bundle
+	err = o.withMember(ctx, token, func(ctx context.Context, host string) (err error) {
+		o.Progress("asking " + host + " to join cluster " + string(token.Cluster))
+		req.TS = o.Clock().Unix()
+		answer, bundle, err = cluster.Ask(ctx, host, token, req)
+		return err
+	})
 	if err != nil {
 		return Joined{}, err
 	}
@@ -178,6 +175,11 @@ func (o JoinOptions) exchange(ctx context.Context, dir Dir, host string, token c
 		sealKey: answer.SealKey, gossipKey: answer.GossipKey, nodeKey: key, cert: answer.Cert,
 		ca: answer.CA, bundle: []byte(answer.Bundle),
 	})
+	if err == nil {
+		err = dir.writeJSON(fileRoster, savedRoster{Roster: cluster.Roster{
+			Cluster: token.Cluster, Era: answer.Era, Epoch: bundle.Epoch, Members: map[fsm.NodeID][]byte{self: keyHash},
+		}})
+	}
 	if err != nil {
 		return Joined{}, err
 	}
@@ -190,23 +192,25 @@ func (o JoinOptions) exchange(ctx context.Context, dir Dir, host string, token c
 	return o.answer(cfg), dir.writeJSON(fileNode, cfg)
 }
 
-// ask repeats the request while the member cannot be reached or its cluster has no leader. A refusal is final.
-func (o JoinOptions) ask(ctx context.Context, host string, token cluster.JoinToken, req cluster.JoinRequest) (cluster.JoinAnswer, error) {
-	ctx, cancel := context.WithTimeout(ctx, joinPatience)
-	defer cancel()
-	for {
-		answer, _, err := cluster.Ask(ctx, host, token, req)
-		if err == nil || !cluster.Temporary(err) {
-			return answer, err
-		}
-		o.Progress("trying again: " + err.Error())
-		select {
-		case <-time.After(time.Second):
-			req.TS = o.Clock().Unix()
-		case <-ctx.Done():
-			return answer, err
-		}
+// disks prepares the disks of a new node. A node that joins again keeps those that it had, unless others are named.
+func (o JoinOptions) disks(self fsm.NodeID) (out []Disk, err error) {
+	former, err := Dir(o.Dir).formerDisks(o.Name)
+	if err != nil || len(o.Disks) == 0 {
+		return former, err
 	}
+	for _, dir := range o.Disks {
+		id, err := shard.DiskID(vfs.OS{}, filepath.Join(dir, shardDir), self)
+		if err == nil && id != "" && slices.ContainsFunc(former, func(d Disk) bool { return d.ID == id }) {
+			out = append(out, Disk{Dir: dir, ID: id})
+			continue
+		}
+		fresh, err := prepareDisks(o.Dir, self, []string{dir}, rand.Reader) // reports a disk that cannot be read
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, fresh...)
+	}
+	return out, nil
 }
 
 // nodeKey returns this node's private key. A repeated join reuses the key of the earlier attempt, by which the

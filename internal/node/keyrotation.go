@@ -218,7 +218,7 @@ func (n *Node) dueKeys(have keyRecords) (due []fsm.KeyKind) {
 		switch r := have.rotations[k]; {
 		case r.Running():
 			due = append(due, k)
-			busy = busy || r.Step < fsm.KeyRest
+			busy = busy || r.Step < fsm.KeyRest || r.Again
 		case r.Step == fsm.KeyWanted:
 			wanted = append(wanted, k)
 		}
@@ -290,6 +290,8 @@ func (n *Node) nextKeyStep(ctx context.Context, kind fsm.KeyKind, asked uint64, 
 				return err
 			}
 			fsm.SaveCluster(d, c)
+		} else if r.Again {
+			wantRotation(&r, r.AgainHasty)
 		} else {
 			r.Step = fsm.KeySettled
 		}
@@ -308,22 +310,39 @@ func (n *Node) nextKeyStep(ctx context.Context, kind fsm.KeyKind, asked uint64, 
 // keyRing implements operator.KeyRing.
 type keyRing struct{ n *Node }
 
-// Rotate records that a kind of keys is to be rotated. If that is so already, it changes nothing.
-func (k keyRing) Rotate(d *fsm.Draft, kind fsm.KeyKind, hasty bool) error {
+// Rotate records that the key in use is to be replaced, and reports whether it will be.
+//
+// A running rotation is sufficient until its new key is in use. After that, another one is queued. endSessions means
+// that keys have leaked, possibly with one that is still being distributed, so it always gets a fresh key.
+func (k keyRing) Rotate(d *fsm.Draft, kind fsm.KeyKind, endSessions bool) (replaced bool, err error) {
 	if k.n.keyCare(kind) == nil {
-		return fmt.Errorf("there are no keys of the kind %q: see `hive key list`", kind)
+		return false, fmt.Errorf("there are no keys of the kind %q: see `hive key list`", kind)
 	}
 	r, _ := fsm.KeyRotations.Read(d, kind)
-	if r.Step != fsm.KeySettled {
-		if hasty && !r.Hasty && kind == fsm.KeySeal {
-			r.Hasty = true
-			fsm.KeyRotations.Save(d, kind, r)
-		}
-		return nil
+	hasty := endSessions && kind == fsm.KeySeal
+	r.Hasty, replaced = r.Hasty || hasty, true
+	switch {
+	case r.Step == fsm.KeySettled:
+		wantRotation(&r, hasty)
+	case r.Step == fsm.KeyWanted, r.Step == fsm.KeyAccept && !endSessions:
+	case keepsSessions(kind, r), !fsm.LevelReached(d.View(), 3):
+		replaced = false
+	default:
+		r.Again, r.AgainHasty = true, r.AgainHasty || hasty
 	}
-	r.ID, r.Step, r.Began, r.Hasty, r.Until = rand.Text(), fsm.KeyWanted, time.Now().Unix(), hasty && kind == fsm.KeySeal, 0
 	fsm.KeyRotations.Save(d, kind, r)
-	return nil
+	return replaced, nil
+}
+
+// keepsSessions reports whether the previous seal key stays for its sessions. Nodes hold two seal keys at most.
+func keepsSessions(kind fsm.KeyKind, r fsm.KeyRotation) bool {
+	return kind == fsm.KeySeal && !r.Hasty && r.Step >= fsm.KeyUse && r.Step <= fsm.KeyRest
+}
+
+// wantRotation turns the record of the last rotation into that of a new one.
+func wantRotation(r *fsm.KeyRotation, hasty bool) {
+	r.ID, r.Step, r.Began, r.Hasty, r.Until = rand.Text(), fsm.KeyWanted, time.Now().Unix(), hasty, 0
+	r.Again, r.AgainHasty = false, false
 }
 
 // Keys asks all nodes how far they are.
@@ -349,6 +368,7 @@ func (k keyRing) Keys(ctx context.Context) ([]admin.Key, error) {
 			steps := care.Steps()
 			key.Rotation = &admin.KeyRotation{
 				Began: r.Began, Step: keyStepText(r.Step), Done: max(slices.Index(steps, r.Step), 0), Of: len(steps), Waits: []fsm.NodeID{}, Down: []fsm.NodeID{}, Until: restsUntil(r),
+				Again: r.Again, KeepsSessions: keepsSessions(kind, r),
 			}
 		}
 		if r.Running() {

@@ -344,3 +344,35 @@ func TestANewSealKeyThatIsLostBeforeAllHaveItIsMadeAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestARotationSoonAfterAnotherReplacesTheKeysOrSaysThatItDoesNot(t *testing.T) {
+	t.Parallel()
+	n := testcluster.Start(t, 1).Nodes[0]
+	rotate(t, n, fsm.KeySeal)
+	testcluster.Eventually(t, "an old key that only opens sessions", func() error {
+		if r := keysOf(t, n)[fsm.KeySeal].Rotation; r == nil || r.Until == 0 {
+			return fmt.Errorf("%+v", r)
+		}
+		return nil
+	})
+	leaked := strings.Fields(file(t, n, "seal.key") + file(t, n, "gossip.key"))
+	for _, change := range []admin.KeyChange{
+		{Kinds: []fsm.KeyKind{fsm.KeySeal}}, {Kinds: []fsm.KeyKind{fsm.KeySeal, fsm.KeyGossip}, EndSessions: true},
+	} {
+		var keys []admin.Key
+		err := n.Admin.Do(t.Context(), "POST", "/v1/keys", change, &keys)
+		if err != nil || keys[0].Kept == change.EndSessions {
+			t.Fatalf("%+v: %+v, %v", change, keys, err)
+		}
+	}
+	awaitKeys(t, n, fsm.KeyGossip)
+	if strings.HasPrefix(file(t, n, "seal.key"), leaked[0]) {
+		t.Error("the new gossip key is sealed with the leaked seal key")
+	}
+	awaitKeys(t, n, fsm.KeySeal)
+	for i, key := range leaked {
+		if strings.Contains(file(t, n, "seal.key")+file(t, n, "gossip.key"), key) {
+			t.Errorf("leaked key %d is still there", i)
+		}
+	}
+}

@@ -22,12 +22,15 @@ func (settingsKeys) Steps() []fsm.KeyStep {
 	return []fsm.KeyStep{fsm.KeyAccept, fsm.KeyUse, fsm.KeyDrop}
 }
 
-func (s settingsKeys) Enter(_ *fsm.Draft, c *fsm.Cluster, r *fsm.KeyRotation) (err error) {
+func (s settingsKeys) Enter(d *fsm.Draft, c *fsm.Cluster, r *fsm.KeyRotation) (err error) {
 	switch r.Step {
 	case fsm.KeyAccept:
 		r.Known, r.Other, r.Vouched, err = cluster.NextSigning(*c, s.n.box, rand.Reader)
 	case fsm.KeyUse:
 		c.SigningKey, c.SigningPrivate, r.Known, r.Other = r.Known, r.Other, c.SigningKey, c.SigningPrivate
+		if fsm.LevelReached(d.View(), 3) {
+			r.Chain = append(slices.Clone(r.Chain), fsm.KeyLink{Key: c.SigningKey, Signature: r.Vouched})
+		}
 		err = cluster.SignAgain(c, r.Known, s.n.box)
 	case fsm.KeyDrop:
 		r.Known, r.Other, r.Vouched = nil, nil, nil

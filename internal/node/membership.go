@@ -32,6 +32,7 @@ func (n *Node) runMembership(ctx context.Context) error {
 		Believed: func(b cluster.Bundle) {
 			n.tune(&b.Tuning) // before the epoch: see tuningAt
 			n.epoch.Store(b.Epoch)
+			n.search.members.Store(&b.Members)
 			n.log.Info("settings", "epoch", b.Epoch, "members", len(b.Members))
 		},
 	}
@@ -49,6 +50,9 @@ func (n *Node) runMembership(ctx context.Context) error {
 		restartable("log-backup", func(ctx context.Context) error { return n.afterReplay(ctx, n.saver.run) }),
 		restartable("recovery", func(ctx context.Context) error { return n.afterReplay(ctx, n.endRecovery) }),
 		failStop(n.followEra),
+		restartable("roster", func(ctx context.Context) error { return n.afterReplay(ctx, n.keepRoster) }),
+		restartable("peer-search", n.searchPeers),
+		restartable("host-address", n.watchAddress),
 		restartable("traces", n.traces.Run),
 		restartable("clock", n.keepClock),
 		restartable("discovery", func(ctx context.Context) error { return discover.Announce(ctx, self, n.log) }),
@@ -62,16 +66,9 @@ func (n *Node) runMembership(ctx context.Context) error {
 
 // readBundle loads the settings that the node wrote earlier, if their signature is valid.
 func (n *Node) readBundle() error {
-	raw, err := os.ReadFile(n.dir.path(fileBundle))
+	b, err := n.dir.bundle(n.cfg)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil // it is written again from the state
-	}
-	if err != nil {
-		return err
-	}
-	b, err := cluster.VerifyBundle(raw, n.cfg.SigningKey)
-	if err != nil && n.cfg.OtherSigningKey != nil {
-		b, err = cluster.VerifyBundle(raw, n.cfg.OtherSigningKey)
 	}
 	if err != nil {
 		n.log.Warn("the settings on disk are not believed and will be written again", "file", n.dir.path(fileBundle), "err", err)

@@ -67,6 +67,9 @@ type Config struct {
 	Log             Logging  `json:"log,omitzero"`
 	Era             int64    `json:"era,omitempty"`        // see fsm.Recover
 	Superseded      string   `json:"superseded,omitempty"` // why the node must not start again: the cluster went on without it
+
+	Peers  []string    `json:"peers,omitempty"`  // hosts at which the node also looks for missing members
+	SeenAt HostAddress `json:"seen_at,omitzero"` // where the host last had Advertise
 	Limits
 }
 

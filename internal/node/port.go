@@ -16,8 +16,8 @@ import (
 func (n *Node) listen() error {
 	var err error
 	n.port, err = peer.Listen(net.JoinHostPort(n.cfg.Bind, ClusterPort), peer.Config{
-		Identity: n.identity, Admit: n.admit, Resolve: n.resolve, Public: []string{cluster.JoinPath}, Log: n.log, Around: trace.Transport,
-		ExpiryClock: n.clock.Expiry,
+		Identity: n.identity, Admit: n.admit, Resolve: n.resolve, Log: n.log, Around: trace.Transport,
+		Public: []string{cluster.JoinPath, cluster.RosterPath}, ExpiryClock: n.clock.Expiry,
 	})
 	if err != nil {
 		return err
@@ -71,7 +71,10 @@ func (n *Node) resolve(node fsm.NodeID) (addr string, ok bool) {
 // peerHandler returns the HTTP API between nodes. Each package has its own path.
 func (n *Node) peerHandler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("POST "+cluster.JoinPath, &cluster.Door{Registry: n.registry, Sealer: n.box, SealKeys: n.box.Keys})
+	door := &cluster.Door{Registry: n.registry, Sealer: n.box, SealKeys: n.box.Keys}
+	mux.Handle("POST "+cluster.JoinPath, door)
+	mux.HandleFunc("POST "+cluster.RejoinPath, door.ServeRoster)
+	mux.HandleFunc("GET "+cluster.RosterPath, n.serveRoster)
 	for _, g := range n.groups {
 		mux.Handle("/raft/"+string(g.id)+"/", g.Handler())
 	}

@@ -234,7 +234,8 @@ func (r recovery) Begin(ctx context.Context, lost []fsm.NodeID) error {
 	if err != nil {
 		return err
 	}
-	order := recoveryOrder{Era: time.Now().Unix(), Heads: map[fsm.GroupID]fsm.NodeID{}, Lost: lost}
+	era := max(time.Now().Unix(), r.n.cfg.Era+1) // eras must rise, whatever the clock said at the last recovery
+	order := recoveryOrder{Era: era, Heads: map[fsm.GroupID]fsm.NodeID{}, Lost: lost}
 	for _, g := range plan.Groups {
 		order.Heads[g.Group] = g.Head
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +13,6 @@ import (
 
 	"hive/fsm"
 	"hive/internal/admin"
-	"hive/internal/node"
 	"hive/internal/testcluster"
 )
 
@@ -68,13 +66,8 @@ func TestASurvivorGoesOnAndTheOthersComeBack(t *testing.T) {
 	})
 
 	// Together, the two would have the majority of the old cluster.
-	first.Start()
-	second.Start()
 	for _, n := range []*testcluster.Node{first, second} {
-		n.WaitEnd()
-		if err := node.Run(t.Context(), node.Options{Dir: n.Dir, Log: slog.New(slog.DiscardHandler)}); err == nil || !strings.Contains(err.Error(), "recovered without this node") {
-			t.Fatalf("%s starts again: %v", n.Name, err)
-		}
+		refusesToStart(t, n.Dir, "recovered without this node")
 		n.Join(last)
 	}
 	for i := range 20 {

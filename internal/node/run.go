@@ -38,6 +38,7 @@ import (
 type Options struct {
 	Dir             string
 	Bind, Advertise string   // override node.json after the host's address has changed
+	Peers           []string // in addition to Config.Peers
 	Disks           []string // where disks are mounted from now on, if that has changed
 	Caps            []string // start only these of the node's capabilities
 	Log             *slog.Logger
@@ -90,7 +91,10 @@ func Run(ctx context.Context, opts Options) error {
 
 // open prepares everything that the stages run. Each step depends on the steps before it.
 func (n *Node) open(ctx context.Context) error {
-	for _, step := range []func() error{n.lock, n.openClock, n.loadIdentity, n.listen, n.beginEra, n.openGroups, func() error { return n.openGossip(ctx) }} {
+	for _, step := range []func() error{
+		n.lock, n.openClock, n.loadIdentity, n.followAddress, func() error { return n.checkStanding(ctx) },
+		n.listen, n.beginEra, n.openGroups, func() error { return n.openGossip(ctx) },
+	} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -119,7 +123,7 @@ func (n *Node) open(ctx context.Context) error {
 // close closes the groups and releases the lock, even if open has failed halfway. The stages of the port and of
 // gossip close those.
 func (n *Node) close() error {
-	var errs []error
+	errs := []error{n.clearEvicted()}
 	for _, g := range n.groups {
 		errs = append(errs, g.Close())
 	}
@@ -151,6 +155,11 @@ type Node struct {
 	ca       atomic.Pointer[[]byte] // see trusted
 	identity *peer.Identity
 	certify  sync.Mutex // held while the certificate is renewed
+
+	// The node's place in the cluster.
+	standing      standing
+	search        peerSearch
+	formerAddress string // see followAddress
 
 	// The cluster.
 	port       *peer.Port
