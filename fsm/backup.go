@@ -53,6 +53,11 @@ type BackupPlan struct {
 	Cause  string `cbor:"9,keyasint,omitempty"` // of the failure
 
 	Data bool `cbor:"10,keyasint,omitempty"` // save the content of objects and volumes too
+
+	// Suspended says that To is the place of the cluster from which this one was restored. Nothing is written there.
+	Suspended bool `cbor:"11,keyasint,omitempty"`
+	// Used has the directories that the cluster has claimed. If one is empty later, its share is not mounted.
+	Used []string `cbor:"12,keyasint,omitempty"`
 }
 
 // ParseBlobID is the inverse of BlobID.String.
@@ -134,6 +139,9 @@ func (c *Refound) Record(w *Writer) {
 		}
 	}
 	clusters.Put(w, theCluster, c.refounded(cluster))
+	if c.Cluster.Restored.Standby {
+		suspendBackups(w)
+	}
 	Members.Put(w, c.Member.ID, c.Member)
 	Tokens.Put(w, c.Token.ID, c.Token)
 	for _, id := range keysOf(&w.View, &Instances) {
@@ -178,6 +186,7 @@ func (c *Refound) refounded(old Cluster) Cluster {
 	n := c.Cluster
 	old.ID, old.CA, old.CAKey, old.SigningKey, old.SigningPrivate, old.GossipKey = n.ID, n.CA, n.CAKey, n.SigningKey, n.SigningPrivate, n.GossipKey
 	old.TargetSize, old.Created, old.Settings, old.Formed = n.TargetSize, n.Created, n.Settings, true
+	old.Restored = n.Restored
 	old.Era = 0 // the new cluster has lost no quorum yet
 	return old
 }

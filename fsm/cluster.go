@@ -35,6 +35,8 @@ type Cluster struct {
 	Settings       Settings  `cbor:"13,keyasint"`
 	Level          int       `cbor:"14,keyasint,omitempty"` // see RaiseLevel; 0 for 1
 	Era            int64     `cbor:"15,keyasint,omitempty"` // when it was last recovered without a quorum, Unix seconds: see Recover
+
+	Restored Restoration `cbor:"20,keyasint,omitzero"`
 }
 
 // Settings is a signed bundle of settings. Every node writes its bytes to cluster.json.

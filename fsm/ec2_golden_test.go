@@ -55,7 +55,7 @@ var added = map[string][]string{
 	"Snapshot":       {"Key", "Public", "Users", "Lock", "Recoded", "Set", "Fast", "RecycledBy"},
 	"DeleteSnapshot": {"Now", "Recycle"},
 	"DeleteVolume":   {"Recycle"},
-	"Cluster":        {"Level", "Era"},
+	"Cluster":        {"Level", "Era", "Restored"},
 	"Member":         {"Drained", "Instances"},
 
 	"ObjectHead":       {"Version", "Null", "Marker", "Class", "Owner", "Restored"},

@@ -49,5 +49,10 @@ func (s *Store) WriteAgain(ctx context.Context, ref Ref, key KeyHash, r io.Reade
 	if err == nil && len(owed) > 0 {
 		err = fmt.Errorf("%d shards of blob %v have no node that is up: %w", len(owed), ref.ID, ErrUnavailable)
 	}
+	if err == nil {
+		for _, node := range p.nodes { // each checks its shard, and stops counting the blob as lost
+			s.reportMissing(node, ref)
+		}
+	}
 	return err
 }

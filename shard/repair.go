@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -24,7 +25,7 @@ type repairs struct {
 	tell  map[fsm.NodeID]map[ID]Ref // blobs that other nodes should check
 	full  Progress                  // the last full repair
 	scrub Progress                  // the last scrub
-	lost  map[ID]struct{}           // live blobs with too few shards left
+	lost  map[ID]Ref                // live blobs with too few shards left
 	wake  chan struct{}             // has a token when there is something to do
 }
 
@@ -33,7 +34,7 @@ const maxQueued = 100_000
 
 func (r *repairs) init() {
 	r.own, r.tell, r.rot = map[ID]Ref{}, map[fsm.NodeID]map[ID]Ref{}, map[slot]struct{}{}
-	r.lost = map[ID]struct{}{}
+	r.lost = map[ID]Ref{}
 	r.wake, r.due = make(chan struct{}, 1), make(chan struct{}, 1)
 }
 
@@ -269,12 +270,12 @@ func (s *Store) repairOne(ctx context.Context, ref Ref, lost map[ID]struct{}) (b
 }
 
 // setLost records the blobs that a repair could not mend, and returns them: those of lost that were not deleted in the meantime.
-func (s *Store) setLost(ctx context.Context, lost map[ID]struct{}) (live map[ID]struct{}, err error) {
-	live = map[ID]struct{}{}
+func (s *Store) setLost(ctx context.Context, lost map[ID]struct{}) (live map[ID]Ref, err error) {
+	live = map[ID]Ref{}
 	if len(lost) > 0 {
 		err := s.cfg.Live(ctx, func(ref Ref) bool {
 			if _, is := lost[ref.ID]; is {
-				live[ref.ID] = struct{}{}
+				live[ref.ID] = ref
 			}
 			return ctx.Err() == nil
 		})
@@ -287,7 +288,7 @@ func (s *Store) setLost(ctx context.Context, lost map[ID]struct{}) (live map[ID]
 	}
 	s.repair.mu.Lock()
 	defer s.repair.mu.Unlock()
-	s.repair.lost = live
+	s.repair.lost = maps.Clone(live)
 	return live, ctx.Err()
 }
 
@@ -325,6 +326,9 @@ func (s *Store) mendQueued(ctx context.Context) {
 	own, tell := s.repair.take()
 	for _, ref := range own {
 		mended, err := s.RepairBlob(ctx, ref)
+		if err == nil {
+			s.repair.found(ref.ID)
+		}
 		switch {
 		case err != nil && ctx.Err() == nil:
 			s.log.Warn("shard not mended: the next read or scrub tries again", "blob", ref.ID, "cause", err)

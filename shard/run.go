@@ -26,6 +26,7 @@ func (s *Store) Run(ctx context.Context) error {
 	wg.Go(func() { s.watchDisks(ctx) })
 	wg.Go(func() { s.mendOnDemand(ctx) })
 	wg.Go(func() { s.repairWhenWounded(ctx) })
+	wg.Go(func() { s.watchLost(ctx) })
 	wg.Go(func() { s.onSchedule(ctx) })
 	<-ctx.Done()
 	return s.local.wait(context.WithoutCancel(ctx), func() error { wg.Wait(); return nil })

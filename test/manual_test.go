@@ -192,7 +192,9 @@ func (r *reader) saves() {
 	r.run("hive backup fill --from /mnt/backups --key backup.key --hive-dir /var/lib/hive", slices.Concat(place, home)...)
 	_, err = r.sh("AWS_SHARED_CREDENTIALS_FILE=" + r.node(1) + "/credentials AWS_DEFAULT_REGION=ap-southeast-2 aws --endpoint-url http://" + r.ips[3] + ":9999 s3 cp s3://kept/file back && cmp file back")
 	must(r.t, err)
+	r.run("hive backup promote --hive-dir /var/lib/hive", "/var/lib/hive", r.node(4)+" --yes")
 	r.end(4)
+	r.run("hive backup schedule --every 1h --keep 24 --data --to /mnt/backups --take-over", place...)
 }
 
 // disks gives node1 and node2 other disks, as the page about them says.

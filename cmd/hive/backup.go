@@ -18,13 +18,14 @@ func backupCommand() *cli.Command {
 		Name: "backup", Category: categoryChange, Usage: "save the cluster, and begin a new one from what was saved",
 		Subcommands: []*cli.Command{
 			backupKeyCommand(), backupScheduleCommand(), backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupFillCommand(),
+			backupPromoteCommand(),
 		},
 	}
 }
 
 func backupCreateCommand() *cli.Command {
 	var to placeFlags
-	var data, log bool
+	var data, log, takeOver bool
 	return &cli.Command{
 		Name: "create", Usage: "save the state of the cluster now",
 		Description: `The backup has accounts, users, policies, keys, buckets, the index of objects, volumes' maps and all other records, as
@@ -36,7 +37,7 @@ Examples:
   hive backup create
   hive backup create --log
   hive backup create --to /mnt/backups --data`,
-		Flags: append(to.flags("to"), dirFlag(&to.dir), dataFlag(&data),
+		Flags: append(to.flags("to"), dirFlag(&to.dir), dataFlag(&data), takeOverFlag(&takeOver),
 			&cli.BoolFlag{Name: "log", Usage: "only save what has changed since the last backup", Destination: &log}),
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
@@ -57,7 +58,8 @@ Examples:
 			bar := out.progress(0)
 			defer bar.close()
 			var made admin.Backup
-			err = d.Stream(c.Context, "POST", "/v1/backups", admin.BackupRequest{To: place, Data: data}, func(p admin.Progress) {
+			in := admin.BackupRequest{To: place, Data: data, TakeOver: takeOver}
+			err = d.Stream(c.Context, "POST", "/v1/backups", in, func(p admin.Progress) {
 				if bar.show(0, "%s", p.Step); p.Backup != nil {
 					made = *p.Backup
 				}

@@ -106,6 +106,11 @@ func fill(c *cli.Context, dir string, b *backup.Opened) error {
 	if !whole {
 		return errors.New("the daemon ended before all was back: run the same command again")
 	}
+	if f.sum.Blobs > 0 && f.sum.Missing == 0 { // a listing that finds nothing updates the cluster's status at once
+		if err := d.Lines(c.Context, "/v1/backup/lost", func([]byte) error { return nil }); err != nil {
+			return d.explain(err)
+		}
+	}
 	bar.close()
 	return out.answer(f.sum, func(w io.Writer) {
 		fmt.Fprintf(w, "%s came back from %s (%s).\n", words.Plural(f.sum.Blobs, "blob"), f.sum.Backup, words.Size(f.sum.Bytes))

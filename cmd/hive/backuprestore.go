@@ -38,7 +38,7 @@ func backupRestoreCommand() *cli.Command {
 		Name: "restore", Usage: "make the first node of a new cluster from a backup", ArgsUsage: "[NAME]",
 		Description: `Without a NAME it is the newest backup. The directory must be empty. The new cluster has all accounts, keys and other
 records of the old one, but its own id and certificates, so nodes of the old one cannot mix with it. The other nodes join it with the
-command that is printed.
+command that is printed. It stays in standby until ` + "`hive backup promote`" + `, so a drill does not disturb the original.
 
 --to brings the state to a moment behind a backup. ` + "`hive backup list`" + ` shows which moments there are. A time without a zone is one of this host.
 
@@ -85,6 +85,9 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 		return err
 	}
 	b, err := backup.Open(c.Context, store, name, key)
+	if err == nil && nameOrLatest(c) == backup.Latest {
+		err = backup.CheckDefault(c.Context, store, &b.Manifest)
+	}
 	if err != nil {
 		return err
 	}
@@ -126,4 +129,11 @@ func showRestored(w io.Writer, r node.Restored) {
 		fmt.Fprintf(w, "Run on each of the other %s, with a NAME of its own:\n  %s\n\n", words.Plural(r.Nodes-1, "node"), r.JoinCommand)
 	}
 	fmt.Fprintf(w, "All access keys work as before, at %s (CA: %s).\n", r.Endpoint, r.CAFile)
+	if r.HasData {
+		fmt.Fprintln(w, "When all nodes have joined, bring back the content of objects and volumes with `hive backup fill`.")
+	} else {
+		fmt.Fprintln(w, "The backup was made without --data: it has no content of objects and volumes.")
+	}
+	fmt.Fprintln(w, "The cluster is in standby: it does not use the original's backup place, targets and public addresses.")
+	fmt.Fprintln(w, "Unless this is a drill, run `hive backup promote`.")
 }

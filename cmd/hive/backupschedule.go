@@ -15,7 +15,7 @@ func backupScheduleCommand() *cli.Command {
 	var place placeFlags
 	var every time.Duration
 	var keep int
-	var data bool
+	var data, takeOver bool
 	return &cli.Command{
 		Name: "schedule", Usage: "show or change when and where the cluster saves itself",
 		Description: `The leader of the control group writes the backups, so a directory must be one that all nodes share. Older backups than those
@@ -25,7 +25,7 @@ Examples:
   hive backup schedule
   hive backup schedule --every 1h --keep 24 --to /mnt/backups
   hive backup schedule --every 6h --keep 28 --to s3://saved/hive --s3-region eu-west-1 --access-key AKIA... --secret-key-file key`,
-		Flags: append(place.flags("to"), dirFlag(&place.dir), dataFlag(&data),
+		Flags: append(place.flags("to"), dirFlag(&place.dir), dataFlag(&data), takeOverFlag(&takeOver),
 			&cli.DurationFlag{Name: "every", Usage: "`TIME` between two backups", Destination: &every},
 			&cli.IntFlag{Name: "keep", Usage: "`N` backups are kept (default: all)", Destination: &keep}),
 		Action: func(c *cli.Context) error {
@@ -33,7 +33,7 @@ Examples:
 				return err
 			}
 			var plan admin.BackupPlan
-			if !c.IsSet("every") && !c.IsSet("keep") && !c.IsSet("to") {
+			if !c.IsSet("every") && !c.IsSet("keep") && !c.IsSet("to") && !takeOver {
 				if err := ask(c, place.dir, "GET", "/v1/backup", nil, &plan); err != nil {
 					return err
 				}
@@ -46,7 +46,8 @@ Examples:
 			if err != nil {
 				return err
 			}
-			if err := ask(c, place.dir, "PUT", "/v1/backup", admin.BackupSchedule{To: to, Every: int64(every / time.Second), Keep: keep, Data: data}, &plan); err != nil {
+			in := admin.BackupSchedule{To: to, Every: int64(every / time.Second), Keep: keep, Data: data, TakeOver: takeOver}
+			if err := ask(c, place.dir, "PUT", "/v1/backup", in, &plan); err != nil {
 				return err
 			}
 			return answerPlan(c, plan)
@@ -59,6 +60,9 @@ func answerPlan(c *cli.Context, p admin.BackupPlan) error {
 		switch {
 		case p.Every == 0:
 			fmt.Fprintln(w, "No backups are scheduled: `hive backup schedule --every 1h --keep 24 --to PLACE`")
+		case p.Suspended:
+			fmt.Fprintf(w, "Backups are suspended: %s is the original cluster's place. "+
+				"Give another one with --to, or run `hive backup promote`.\n", p.To)
 		case p.Keep == 0:
 			fmt.Fprintf(w, "A backup every %s to %s. All are kept.\n", time.Duration(p.Every)*time.Second, p.To)
 		default:

@@ -33,6 +33,7 @@ type Status struct {
 	Guests     *Guests       `json:"guests,omitempty"` // of this node; nil if it runs no instances
 	Warnings   []string      `json:"warnings,omitempty"`
 	Backup     *BackupPlan   `json:"backup,omitempty"` // nil while no backups are scheduled
+	Restored   *Restored     `json:"restored,omitempty"`
 
 	// Backlogs has the notification targets that do not take their messages, or have not taken some, by name.
 	Backlogs map[string]Backlog `json:"notification_backlogs,omitempty"`

@@ -23,6 +23,8 @@ type BackupRecipient struct {
 type BackupRequest struct {
 	To   *BackupPlace `json:"to,omitempty"`   // nil: the place of the plan
 	Data bool         `json:"data,omitempty"` // with the content of objects and volumes, which the plan may ask for too
+	// TakeOver uses To although it belongs to another cluster, or has become empty.
+	TakeOver bool `json:"take_over,omitempty"`
 }
 
 // Backup describes a backup.
@@ -57,6 +59,16 @@ type BackupPlan struct {
 	Size      int64     `json:"size,omitempty"`
 	Failed    time.Time `json:"failed,omitzero"` // when the last attempt has failed
 	Cause     string    `json:"cause,omitempty"`
+	Suspended bool      `json:"suspended,omitempty"` // To is the place of the original of this restored cluster
+}
+
+// Restored is the condition of a cluster that was restored from a backup. POST /v1/backup/promote ends its standby.
+type Restored struct {
+	From      string   `json:"former_cluster_id"`
+	Standby   bool     `json:"standby"`
+	Suspended []string `json:"suspended,omitempty"` // what the standby holds back, for people
+	Unfilled  bool     `json:"unfilled"`            // content of objects or volumes is missing
+	HasData   bool     `json:"has_data"`            // the backup has content
 }
 
 // BackupSchedule is the body of PUT /v1/backup.
@@ -65,6 +77,8 @@ type BackupSchedule struct {
 	Every int64        `json:"every"`        // seconds; 0: on request only
 	Data  bool         `json:"data"`         // with the content of objects and volumes
 	Keep  int          `json:"keep"`         // 0: all
+	// TakeOver uses To although it belongs to another cluster, or has become empty.
+	TakeOver bool `json:"take_over,omitempty"`
 }
 
 // LostBlob is a line of the answer of GET /v1/backup/lost, which lists the blobs that cannot be read any more. The last line has Done or Error.

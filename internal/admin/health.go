@@ -91,6 +91,9 @@ type Places struct {
 	Filling int `json:"filling"` // their new nodes are rebuilding the shards
 	Each    int `json:"each"`    // number of nodes that the widest partition needs
 
+	// Lost is the number of partitions whose remaining nodes have too few shards.
+	Lost int `json:"lost_partitions,omitempty"`
+
 	// Growth is the profile for which the cluster has enough nodes by now, such as RS(2,1); "" if that is the present one.
 	Growth string `json:"growth,omitempty"`
 

@@ -26,7 +26,7 @@ type Opened struct {
 	key  Key
 }
 
-// Latest stands for the newest backup.
+// Latest stands for the newest backup of the place's owner.
 const Latest = "latest"
 
 // Choose returns the manifest of a backup. name may be Latest.
@@ -38,6 +38,9 @@ func Choose(ctx context.Context, from Store, name string) (*Manifest, error) {
 		return readManifest(ctx, from, name)
 	}
 	all, err := List(ctx, from)
+	if err == nil {
+		all, err = ofOwner(ctx, from, all)
+	}
 	if err != nil {
 		return nil, err
 	}

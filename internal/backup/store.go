@@ -43,32 +43,36 @@ func (d Directory) path(name string) string {
 // unfinished is the suffix of files that are being written.
 const unfinished = ".part"
 
-func (d Directory) Put(ctx context.Context, name string, content io.ReaderAt, size int64) (err error) {
-	path := d.path(name)
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	f, err := os.OpenFile(path+unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+// Put never creates the directory itself: see Claim.
+func (d Directory) Put(ctx context.Context, name string, content io.ReaderAt, size int64) error {
+	root, err := os.OpenRoot(string(d))
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(f.Name()))
-		}
-	}()
-	_, err = io.Copy(f, reading(ctx, io.NewSectionReader(content, 0, size)))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return errors.Join(syncDir(filepath.Dir(path)), syncDir(string(d)))
+	return errors.Join(putFile(ctx, root, name, io.NewSectionReader(content, 0, size)), root.Close())
 }
 
-func syncDir(path string) error {
-	f, err := os.Open(path)
+func putFile(ctx context.Context, root *os.Root, name string, content io.Reader) error {
+	path := filepath.FromSlash(name)
+	if err := root.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	f, err := root.OpenFile(path+unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, reading(ctx, content))
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = root.Rename(path+unfinished, path)
+	}
+	if err != nil {
+		return errors.Join(err, root.Remove(path+unfinished))
+	}
+	return errors.Join(syncDir(root, filepath.Dir(path)), syncDir(root, "."))
+}
+
+func syncDir(root *os.Root, path string) error {
+	f, err := root.Open(path)
 	if err != nil {
 		return err
 	}
@@ -95,6 +99,9 @@ func (d Directory) List(ctx context.Context, prefix string) (out []File, err err
 			return d.skip(path, prefix)
 		}
 		info, err := entry.Info()
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil // it was just renamed
+		}
 		if err != nil {
 			return err
 		}

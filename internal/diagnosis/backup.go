@@ -20,6 +20,10 @@ func (d *diagnosis) backups() {
 		last = fmt.Sprintf("The last one is of %s.", b.Done.Format(time.RFC3339))
 	}
 	switch {
+	case b.Suspended:
+		d.add(fmt.Sprintf("Backups are suspended: %s belongs to the cluster from which this one was restored.", b.To), last,
+			"If that cluster is gone for good, run `hive backup promote`. Otherwise name another place with "+
+				"`hive backup schedule --every 1h --to PLACE`.")
 	case !b.Failed.IsZero():
 		d.add(fmt.Sprintf("No backup gets to %s: %s.", b.To, b.Cause), last, "It is tried again by itself. `hive backup create` tries it now.")
 	case !b.Done.IsZero() && d.now.Sub(b.Done) > every+backupSlack:

@@ -37,6 +37,8 @@ func Of(s admin.Status, now time.Time) []Problem {
 	d.groups()
 	d.members()
 	d.versions()
+	d.restored()
+	d.lostPartitions()
 	d.places()
 	d.tolerance()
 	d.repair()
@@ -183,7 +185,8 @@ func (d *diagnosis) places() {
 			do += " That needs a leader first."
 		}
 		d.add(fmt.Sprintf("%d of %d places for objects are vacant: their node was removed.", p.Vacant, p.All),
-			"Objects there have a shard less than they should: another node away can make them unreadable.", do)
+			d.unlessLost("Objects there have a shard less than they should: another node away can make them unreadable."),
+			do)
 	}
 	if p.Growth != "" && p.Each == 1 && p.Vacant == 0 {
 		d.add("Each object has one copy, though the cluster has the nodes for "+p.Growth+".", "If a disk is lost, so are its objects.",
@@ -191,7 +194,8 @@ func (d *diagnosis) places() {
 	}
 	if p.Filling > 0 {
 		d.add(fmt.Sprintf("%d of %d places for objects are being filled by nodes that took them over.", p.Filling, p.All),
-			"Until that is done, another node away can make objects unreadable.", "Take no other node away before. It ends by itself.")
+			d.unlessLost("Until that is done, another node away can make objects unreadable."),
+			"Take no other node away before. It ends by itself.")
 	}
 }
 

@@ -105,8 +105,11 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 		d.add(fmt.Sprintf("%s makes its shards again%s, for %s: %d of %s were looked at.", node, d.since(t), t.Cause, t.Count, words.Plural(int(t.Total), "blob")),
 			"Until that is done, another node away can make objects unreadable.", "Take no other node away before. It ends by itself.")
 	case admin.TroubleLost:
+		if d.unfilled() {
+			return // restored reports it
+		}
 		d.add(fmt.Sprintf("%s cannot mend %s: too few of their shards are left.", node, words.Plural(int(t.Count), "blob")), "Their objects cannot be read.",
-			"Bring nodes back that may have their shards. Else write these objects again, or delete them.")
+			lostRemedy)
 	case admin.TroubleQuarantine:
 		d.quarantine(node, t)
 	case admin.TroublePanic:

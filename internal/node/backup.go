@@ -24,7 +24,7 @@ func (b backups) Create(ctx context.Context, plan fsm.BackupPlan, did func(strin
 		return out, errors.New("this node is writing a backup already: wait for it")
 	}
 	defer n.saving.Unlock()
-	to, err := n.backupStore(plan.To)
+	to, err := n.ownPlace(ctx, plan)
 	if err != nil {
 		return out, err
 	}
@@ -124,6 +124,12 @@ func (n *Node) backupIfDue(ctx context.Context) error {
 	if err := n.control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil }); err != nil {
 		return err
 	}
+	if plan.Suspended {
+		return nil
+	}
+	if usable, err := n.checkDirectory(ctx, plan); !usable || err != nil {
+		return err
+	}
 	now, every := time.Now(), time.Duration(plan.Every)*time.Second
 	if every == 0 || now.Before(time.Unix(plan.Failed, 0).Add(min(every, backupRetry))) {
 		return nil
@@ -164,7 +170,7 @@ func (b backups) Planned(ctx context.Context, plan fsm.BackupPlan, did func(stri
 }
 
 func (b backups) prune(ctx context.Context, plan fsm.BackupPlan, did func(string)) error {
-	from, err := b.n.backupStore(plan.To)
+	from, err := b.n.ownPlace(ctx, plan)
 	if err != nil {
 		return err
 	}

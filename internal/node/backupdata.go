@@ -74,6 +74,7 @@ func (n *Node) serveLostBlobs(w http.ResponseWriter, r *http.Request) {
 	out, flush := json.NewEncoder(w), http.NewResponseController(w)
 	told := time.Now()
 	var some []fsm.BlobRef
+	complete := true
 	tell := func() error {
 		found, err := store.Presence(r.Context(), some)
 		for i, p := range found {
@@ -83,6 +84,7 @@ func (n *Node) serveLostBlobs(w http.ResponseWriter, r *http.Request) {
 			case p == shard.Away:
 				err = fmt.Errorf("blob %v: %w: have the other nodes join first", ref.ID, shard.ErrUnavailable)
 			case p == shard.Lost:
+				complete = false
 				err = out.Encode(admin.LostBlob{ID: ref.ID.String(), Partition: ref.Partition, K: ref.K, M: ref.M, Size: ref.Size})
 			}
 		}
@@ -100,6 +102,9 @@ func (n *Node) serveLostBlobs(w http.ResponseWriter, r *http.Request) {
 	})
 	if err = errors.Join(err, failure); err == nil {
 		err = tell()
+	}
+	if err == nil && complete {
+		err = n.recordFilled(r.Context())
 	}
 	if err == nil {
 		err = out.Encode(admin.LostBlob{Done: true})

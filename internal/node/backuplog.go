@@ -101,7 +101,7 @@ func (s *logSaver) beginLocked(ctx context.Context) (active bool, err error) {
 	if err := s.n.control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil }); err != nil {
 		return false, err
 	}
-	if plan.Every == 0 {
+	if plan.Every == 0 || plan.Suspended {
 		s.stopLocked()
 		return false, nil
 	}
@@ -110,7 +110,7 @@ func (s *logSaver) beginLocked(ctx context.Context) (active bool, err error) {
 		return true, nil
 	}
 	s.stopLocked()
-	to, err := s.n.backupStore(plan.To)
+	to, err := s.n.ownPlace(ctx, plan)
 	if err != nil {
 		return false, err
 	}

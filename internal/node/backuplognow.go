@@ -11,7 +11,7 @@ import (
 )
 
 // errNoSchedule means that the log is not saved at all.
-var errNoSchedule = errors.New("the log is saved only while there is a schedule: `hive backup schedule --every 1h --keep 24 --to PLACE`")
+var errNoSchedule = errors.New("the log is saved only while there is a schedule that is not suspended: `hive backup schedule --every 1h --keep 24 --to PLACE`")
 
 // endSegment ends the current segment if the log is being saved.
 func (s *logSaver) endSegment(ctx context.Context) (active bool, err error) {

@@ -18,7 +18,7 @@ const bgpPatience = 15 * time.Second
 func (n *Node) newSpeaker() *bgp.Speaker {
 	id := sha256.Sum256([]byte(n.cfg.Node))
 	return bgp.New(bgp.Config{
-		Peers: n.bgpPeers, Changed: func() <-chan struct{} { return n.control.Changed(fsm.BGPPeers) },
+		Peers: n.bgpPeers, Changed: func() <-chan struct{} { return n.control.Changed(fsm.BGPPeers, fsm.ClusterTable) },
 		ID: netip.AddrFrom4([4]byte{1 + id[0]%223, id[1], id[2], id[3]}), Clock: n.clock.Now, Log: n.log,
 	})
 }
@@ -26,6 +26,9 @@ func (n *Node) newSpeaker() *bgp.Speaker {
 // bgpPeers returns the routers with which this node has a session.
 func (n *Node) bgpPeers() (out []bgp.Peer, err error) {
 	err = n.control.View(func(v *fsm.View) error {
+		if fsm.InStandby(v) {
+			return nil
+		}
 		self, _ := fsm.Members.Get(v, n.cfg.Node)
 		for _, x := range fsm.BGPPeers.Scan(v, "") {
 			if x.Zone != "" && x.Zone != self.Zone {

@@ -104,6 +104,9 @@ func (n *Node) newBridge() (*events.Bridge, error) {
 // cannot be unsealed, it returns the sealed text: sending then fails, and no event goes to the wrong server.
 func (n *Node) natsURL() string {
 	kept := n.tuning.Load().NATSURL
+	if kept != "" && errors.Is(n.checkPromoted(), errStandby) {
+		return ""
+	}
 	text, err := cluster.OpenURL(n.box, kept)
 	if err != nil {
 		n.log.Error("events cannot be sent", "err", err)

@@ -22,7 +22,8 @@ func (n *Node) notifier(objects *s3.Service) *notify.Notifier {
 		index = append(index, g)
 	}
 	return notify.New(notify.Config{
-		Region: n.cfg.Region, Control: n.control, Index: index, Rules: objects.NotificationRules, Open: n.box.Open, Clock: n.clock.Now, Log: n.log,
+		Region: n.cfg.Region, Control: n.control, Index: index, Rules: objects.NotificationRules,
+		Open: n.openTargetSecret, Clock: n.clock.Now, Log: n.log,
 	})
 }
 

@@ -117,6 +117,7 @@ func (b blobs) Places() *admin.Places {
 	out := &admin.Places{Each: table.NodesNeeded()}
 	out.All, out.Vacant, out.Filling = table.Places()
 	out.NeededForReads, out.NeededForWrites = table.Indispensable()
+	out.Lost = table.LostWithout(func(fsm.NodeID) bool { return false })
 	if err := b.n.control.View(func(v *fsm.View) error { out.Growth = growthOf(table, v); return nil }); err != nil {
 		return nil // the state is closed
 	}

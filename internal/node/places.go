@@ -25,6 +25,7 @@ func (n *Node) keepPlaces(store *shard.Store) func(context.Context) error {
 		},
 		func(ctx context.Context) error { return n.tendPlaces(ctx, store, n.fillPlaces) },
 		func(ctx context.Context) error { return n.tendPlaces(ctx, store, n.watchDebts) },
+		func(ctx context.Context) error { return n.watchFill(ctx, store) },
 	)
 }
 

@@ -65,6 +65,10 @@ func TestASurvivorGoesOnAndTheOthersComeBack(t *testing.T) {
 		return err
 	})
 
+	if problems := awaitProblem(t, last, "hive unreadable", true); strings.Contains(problems, "a shard less") {
+		t.Errorf("about lost objects: %s", problems)
+	}
+
 	// Together, the two would have the majority of the old cluster.
 	for _, n := range []*testcluster.Node{first, second} {
 		refusesToStart(t, n.Dir, "recovered without this node")
@@ -83,4 +87,5 @@ func TestASurvivorGoesOnAndTheOthersComeBack(t *testing.T) {
 			return err
 		})
 	}
+	awaitProblem(t, last, "cannot be read", false)
 }

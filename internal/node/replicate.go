@@ -144,7 +144,7 @@ func (r *replicator) open(o *s3.Original, c *principal.Caller) (*replicate.Clien
 
 // dialTarget returns a client for a bucket elsewhere.
 func (n *Node) dialTarget(t fsm.ReplicationTarget) (*replicate.Client, error) {
-	secret, err := n.box.Open(t.Secret, t.SealContext())
+	secret, err := n.openTargetSecret(t.Secret, t.SealContext())
 	if err != nil {
 		return nil, fmt.Errorf("secret key of the replication target: %w", err)
 	}

@@ -47,6 +47,7 @@ type Restored struct {
 	Endpoint    string          `json:"endpoint"`
 	CAFile      string          `json:"ca_file"`
 	Accounts    []fsm.AccountID `json:"accounts"`
+	HasData     bool            `json:"has_data"` // the backup has the content of objects and volumes
 }
 
 // dirRestoring has what a restoration needs meanwhile. A directory that has it and no node.json is that of an interrupted one.
@@ -228,14 +229,24 @@ func (r *restoration) control(m *fsm.Machine, end uint64) error {
 	if err != nil {
 		return err
 	}
-	entry, err := fsm.EncodeCommand(&cmd)
+	// The new records need this version, so no older node may join.
+	if err := applyOffline(m, &fsm.RaiseLevel{Level: fsm.Level}); err != nil && !errors.Is(err, fsm.ErrExists) {
+		return fmt.Errorf("raise the level of the new cluster: %w", err)
+	}
+	if err := applyOffline(m, &cmd); err != nil {
+		return fmt.Errorf("give the state to a new cluster: %w", err)
+	}
+	return r.copied(fsm.ControlGroup, fsm.Control, m, end)
+}
+
+// applyOffline applies a command to a state that has no Raft group yet.
+func applyOffline(m *fsm.Machine, cmd fsm.Command) error {
+	entry, err := fsm.EncodeCommand(cmd)
 	if err != nil {
 		return err
 	}
-	if refusal, _ := m.Apply(&raft.Log{Index: m.Applied() + 1, Type: raft.LogCommand, Data: entry}).(error); refusal != nil {
-		return fmt.Errorf("give the state to a new cluster: %w", refusal)
-	}
-	return r.copied(fsm.ControlGroup, fsm.Control, m, end)
+	refusal, _ := m.Apply(&raft.Log{Index: m.Applied() + 1, Type: raft.LogCommand, Data: entry}).(error)
+	return refusal
 }
 
 // copied begins a group with an open state.
@@ -275,6 +286,8 @@ func (r *restoration) refound(m *fsm.Machine) (cmd fsm.Refound, err error) {
 		},
 		TokenLife: tokenLife, Now: now, Random: rand.Reader,
 	}, r.box)
+	r.out.HasData = r.Backup.Data != nil
+	cmd.Cluster.Restored = fsm.Restoration{From: saved.ID, Standby: true, Unfilled: true, HasData: r.out.HasData}
 	r.cfg.SigningKey = cmd.Cluster.SigningKey
 	r.out.Former, r.out.Nodes = saved.ID, saved.TargetSize
 	return cmd, err

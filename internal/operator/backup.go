@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,9 @@ import (
 type Backups interface {
 	// CheckRecipient refuses what backups cannot be encrypted for.
 	CheckRecipient(recipient string) error
+	// Claim makes the cluster the only writer of a place. create permits an empty directory, and takeOver the place of
+	// another cluster.
+	Claim(ctx context.Context, place fsm.BackupPlace, create, takeOver bool) error
 	// Create writes a backup as the plan says, now.
 	Create(ctx context.Context, plan fsm.BackupPlan, did func(step string)) (admin.Backup, error)
 	// Planned is Create, and also deletes those that the plan does not keep.
@@ -36,18 +40,15 @@ func (o *Operator) SetBackupRecipient(ctx context.Context, recipient string) err
 
 // Backup writes a backup now.
 func (o *Operator) Backup(ctx context.Context, in admin.BackupRequest, say func(admin.Progress)) error {
-	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
-		return err
+	plan, err := o.currentPlan(ctx)
+	if err == nil {
+		plan.To, err = o.claimPlace(ctx, plan, in.To, in.TakeOver)
 	}
-	var plan fsm.BackupPlan
-	err := o.cfg.Control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil })
-	if err == nil && in.To != nil {
-		plan.To, err = o.backupPlace(*in.To)
+	if in.To != nil {
+		plan.Suspended = false
+		plan.Remember(plan.To)
 	}
 	plan.Data = plan.Data && in.To == nil || in.Data
-	if err == nil {
-		err = planned(plan)
-	}
 	if err != nil {
 		return err
 	}
@@ -64,20 +65,55 @@ func (o *Operator) Backup(ctx context.Context, in admin.BackupRequest, say func(
 	})
 }
 
+func (o *Operator) currentPlan(ctx context.Context) (plan fsm.BackupPlan, err error) {
+	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
+		return plan, err
+	}
+	err = o.cfg.Control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil })
+	return plan, err
+}
+
+// claimPlace checks and claims the place that an operator named. Without one, it returns that of the plan.
+func (o *Operator) claimPlace(
+	ctx context.Context, plan fsm.BackupPlan, named *admin.BackupPlace, takeOver bool,
+) (fsm.BackupPlace, error) {
+	if named == nil {
+		if takeOver {
+			return plan.To, errors.New("--take-over needs the place: give it with --to")
+		}
+		return plan.To, planned(plan)
+	}
+	to, err := o.backupPlace(*named)
+	if err == nil {
+		err = planned(fsm.BackupPlan{Recipient: plan.Recipient, To: to})
+	}
+	if err == nil {
+		err = o.cfg.Backups.Claim(ctx, to, takeOver || !plan.HasUsed(to.Directory), takeOver)
+	}
+	if err != nil || !takeOver && (to.Directory == "" || slices.Contains(plan.Used, to.Directory)) {
+		return to, err
+	}
+	parameters := map[string]any{"to": shownPlace(to), "takeOver": takeOver}
+	return to, o.decided(ctx, "ClaimBackupPlace", parameters, func(d *fsm.Draft) error {
+		if fsm.LevelReached(d.View(), 3) {
+			fsm.ChangeBackupPlan(d, func(p *fsm.BackupPlan) { p.Remember(to) })
+		}
+		return nil
+	})
+}
+
 // minEvery is the shortest time between two backups of a schedule.
 const minEvery = time.Minute
 
 // BackupPlan returns when and where backups are written, and what became of the last one.
-func (o *Operator) BackupPlan(ctx context.Context) (out admin.BackupPlan, err error) {
-	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
-		return out, err
-	}
-	err = o.cfg.Control.View(func(v *fsm.View) error { out = toldPlan(fsm.BackupPlanOf(v)); return nil })
-	return out, err
+func (o *Operator) BackupPlan(ctx context.Context) (admin.BackupPlan, error) {
+	plan, err := o.currentPlan(ctx)
+	return toldPlan(plan), err
 }
 
 func toldPlan(p fsm.BackupPlan) admin.BackupPlan {
 	out := admin.BackupPlan{Recipient: p.Recipient, To: shownPlace(p.To), Every: p.Every, Keep: p.Keep, Data: p.Data, Last: p.Last, Size: p.Size, Cause: p.Cause}
+	out.Suspended = p.Suspended
 	if p.Done > 0 {
 		out.Done = time.Unix(p.Done, 0).UTC()
 	}
@@ -89,22 +125,26 @@ func toldPlan(p fsm.BackupPlan) admin.BackupPlan {
 
 // ScheduleBackups changes when and where backups are written.
 func (o *Operator) ScheduleBackups(ctx context.Context, in admin.BackupSchedule) (admin.BackupPlan, error) {
-	var to fsm.BackupPlace
-	var err error
-	if in.To != nil {
-		if to, err = o.backupPlace(*in.To); err != nil {
-			return admin.BackupPlan{}, err
-		}
-	}
 	every := time.Duration(in.Every) * time.Second
 	if every != 0 && every < minEvery || in.Keep < 0 {
 		return admin.BackupPlan{}, fmt.Errorf("a backup every %s of which %d are kept: give at least %s, and a number that is not negative", every, in.Keep, minEvery)
+	}
+	plan, err := o.currentPlan(ctx)
+	if err != nil {
+		return admin.BackupPlan{}, err
+	}
+	to, err := o.claimPlace(ctx, plan, in.To, in.TakeOver)
+	if err != nil {
+		return admin.BackupPlan{}, err
 	}
 	err = o.decided(ctx, "ScheduleBackups", map[string]any{"every": every.String(), "keep": in.Keep, "to": shownPlace(to)}, func(d *fsm.Draft) error {
 		var missing error
 		fsm.ChangeBackupPlan(d, func(p *fsm.BackupPlan) {
 			if in.To != nil {
-				p.To = to
+				p.To, p.Suspended, p.Failed, p.Cause = to, false, 0, ""
+			}
+			if in.TakeOver { // the place may have no backup of this cluster, so one is due
+				p.Done = 0
 			}
 			if missing = planned(*p); missing == nil {
 				p.Every, p.Keep, p.Data = in.Every, in.Keep, in.Data

@@ -34,7 +34,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	out.Formed, out.TargetSize = known.cluster.Formed, known.cluster.TargetSize
 	out.Guests, out.Repair, out.Places = known.guests, known.repair, known.places
 	out.Backlogs, out.Untold, out.VolumeLogs = known.backlogs, known.untold, known.logs
-	out.Backup, out.Rotating = known.backup, known.rotating
+	out.Backup, out.Rotating, out.Restored = known.backup, known.rotating, known.restored
 	for _, m := range known.members {
 		out.Members = append(out.Members, o.memberStatus(m, servers))
 	}
@@ -90,6 +90,7 @@ type knownState struct {
 	logs    *admin.VolumeLogs
 	backup  *admin.BackupPlan
 
+	restored *admin.Restored
 	rotating []fsm.KeyKind
 	err      error
 
@@ -102,6 +103,10 @@ func (s *Service) readState() (out knownState) {
 		out.cluster, _ = fsm.TheCluster(v)
 		for _, m := range fsm.Members.Scan(v, "") {
 			out.members = append(out.members, m)
+		}
+		var err error
+		if out.restored, err = restoredStatus(v, out.cluster); err != nil {
+			return err
 		}
 		out.guests = s.cfg.Self.Guests(v)
 		if plan := fsm.BackupPlanOf(v); plan.Every > 0 {

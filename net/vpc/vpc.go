@@ -170,7 +170,10 @@ type facts struct {
 	public map[fsm.InterfaceID][]fsm.Address
 	pools  []netip.Prefix // of public IPv6 addresses
 	links  []PoolLink
-	logs   []fsm.FlowLog
+
+	standby bool // see fsm.Restoration
+
+	logs []fsm.FlowLog
 
 	node     fsm.NodeID
 	underlay map[fsm.NodeID]Underlay
@@ -230,6 +233,7 @@ func (p port) addresses() []netip.Addr { return append([]netip.Addr{p.address}, 
 func read(v *fsm.View, node fsm.NodeID, underlay map[fsm.NodeID]Underlay, kept map[fsm.VPCID]*network) facts {
 	cluster, _ := fsm.TheCluster(v)
 	f := facts{region: cluster.Region, vpcs: map[fsm.VPCID]*network{}, known: map[fsm.VPCID]*network{}, kept: kept, public: publicAddresses(v), pools: fsm.SixPools(v), links: poolLinks(v), node: node, underlay: underlay}
+	f.standby = cluster.Restored.Standby
 	for _, i := range fsm.Instances.By(v, fsm.ByNode, string(node)) {
 		if !i.Runs() {
 			continue
@@ -396,6 +400,11 @@ func (x *network) space(node fsm.NodeID, f facts, underlay map[fsm.NodeID]Underl
 	s.addPeers(x, node, underlay)
 	if s.addSix(x, node, f); s.Six == nil {
 		s = s.WithoutSix()
+	}
+	if f.standby { // the host neither routes nor claims addresses that the original cluster may still use
+		if s.Public = nil; s.Six != nil {
+			s.Six.Public = nil
+		}
 	}
 	s.Rules = rules(s, x)
 	return s

@@ -194,6 +194,9 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		"POST /v1/metrics/token": withBody(func(r *http.Request, in admin.ScrapeTokenRequest) (any, error) { return d.ScrapeToken(r.Context(), in) }),
 		"GET /v1/backup":         func(r *http.Request) (any, error) { return d.BackupPlan(r.Context()) },
 		"PUT /v1/backup":         withBody(func(r *http.Request, in admin.BackupSchedule) (any, error) { return d.ScheduleBackups(r.Context(), in) }),
+		"POST /v1/backup/promote": func(r *http.Request) (any, error) {
+			return d.PromoteRestored(r.Context())
+		},
 		"PUT /v1/backup/recipient": withBody(func(r *http.Request, in admin.BackupRecipient) (any, error) {
 			return in, d.SetBackupRecipient(r.Context(), in.Recipient)
 		}),
