@@ -146,6 +146,9 @@ func (h source) caller() *principal.Caller {
 // SimulatePrincipalPolicy evaluates actions with the policies of a user, group or role and those of the request. A user's policies
 // include those of its groups. Errors: NoSuchEntity, InvalidInput, ValidationError.
 func (s *Service) SimulatePrincipalPolicy(ctx context.Context, c *principal.Caller, in *awsiam.SimulatePrincipalPolicyInput) (*awsiam.SimulatePrincipalPolicyOutput, error) {
+	if len(in.PolicyExclusionList) > 0 {
+		return nil, param.InvalidInput("The parameter PolicyExclusionList is not supported: leave it out.")
+	}
 	out := &awsiam.SimulatePrincipalPolicyOutput{}
 	err := s.read(ctx, func(v *fsm.View) error {
 		h, err := sourceIn(v, c, in.PolicySourceArn, "policySourceArn")
@@ -185,6 +188,9 @@ func (s *Service) SimulatePrincipalPolicy(ctx context.Context, c *principal.Call
 
 // SimulateCustomPolicy evaluates actions with the policies of the request. Errors: InvalidInput, ValidationError.
 func (s *Service) SimulateCustomPolicy(ctx context.Context, c *principal.Caller, in *awsiam.SimulateCustomPolicyInput) (*awsiam.SimulateCustomPolicyOutput, error) {
+	if len(in.OrderedOrganizationPolicyInputList) > 0 {
+		return nil, param.InvalidInput("The parameter OrderedOrganizationPolicyInputList is not supported: leave it out.")
+	}
 	if in.PolicyInputList == nil {
 		return nil, param.Broken("policyInputList", "Member must not be null")
 	}

@@ -64,6 +64,9 @@ func (s *Service) AssumeRole(ctx context.Context, c *principal.Caller, in *awsst
 
 // newAssumption reads the parts of a request that do not depend on the caller.
 func newAssumption(in *awssts.AssumeRoleInput) (*assumption, error) {
+	if len(in.ProvidedContexts) > 0 {
+		return nil, param.Invalid("The parameter ProvidedContexts is not supported: leave it out.")
+	}
 	ask := &assumption{action: access.ActionAssumeRole, externalID: in.ExternalId}
 	var err error
 	if ask.arn, err = roleARN(in.RoleArn); err != nil {
