@@ -85,4 +85,12 @@ func TestAGuestsVolumeIsAsFastAsItsRecordSays(t *testing.T) {
 	w.shutdown()
 	w.start()
 	modify(fsm.ModifyVolume{Type: "gp2", IOPS: 200}) // while the next daemon adopts the guest
+
+	w.shutdown()
+	w.cfg.Unthrottled = func() bool { return true }
+	w.start()
+	w.untilTrue("QEMU has no limits", func() bool {
+		has, err := guestOf().limitsIn(t.Context(), device)
+		return err == nil && has == limits{}
+	})
 }

@@ -110,8 +110,8 @@ func TestTheRoutesAnswerWhatReleasedProgramsRead(t *testing.T) {
 		status             int
 		want               string // field names of the answer
 	}{
-		{"GET", "/v1/status", "", 200, "cluster_id epoch formed groups members node_id region repair serving target_size version"},
-		{"GET", "/v1/status?nodes=all", "", 200, "cluster_id epoch formed groups members node_id nodes region repair serving target_size version"},
+		{"GET", "/v1/status", "", 200, "cluster_id cluster_level epoch formed groups level members node_id region repair serving target_size version"},
+		{"GET", "/v1/status?nodes=all", "", 200, "cluster_id cluster_level epoch formed groups level members node_id nodes region repair serving target_size version"},
 		{"GET", "/v1/raft/peers", "", 200, "[]group peers"},
 		{"GET", "/v1/digests", "", 200, "[]group index node_id sha256"},
 		{"POST", "/v1/scrub", "", 200, "bytes failed mended missing orphans records rotten"},
@@ -125,12 +125,12 @@ func TestTheRoutesAnswerWhatReleasedProgramsRead(t *testing.T) {
 		{"GET", "/v1/settings", "", 200, "epoch values"},
 		{"PATCH", "/v1/settings", `{"values":[{"key":"audit.days","value":"9"}]}`, 200, "epoch values"},
 		{"PATCH", "/v1/settings", `{"values":[{"key":"moon","value":"9"}]}`, 409, "error"},
-		{"POST", "/v1/accounts", `{"name":"shop","account_id":"222222222222"}`, 200, "access_key_id account_id name secret_access_key"},
+		{"POST", "/v1/accounts", `{"name":"shop","account_id":"222222222222"}`, 200, "access_key_id account_id name region secret_access_key"},
 		{"POST", "/v1/accounts", `{"name":`, 409, "error"},
 		{"GET", "/v1/accounts", "", 200, "[]account_id created name state"},
 		{"GET", "/v1/accounts/shop", "", 200, strings.Replace(account, "resources ", "", 1)},
 		{"PATCH", "/v1/accounts/shop", `{"suspended":true}`, 200, strings.Replace(account, "resources ", "", 1)},
-		{"POST", "/v1/accounts/shop/root-keys", "", 200, "access_key_id account_id name secret_access_key"},
+		{"POST", "/v1/accounts/shop/root-keys", "", 200, "access_key_id account_id name region secret_access_key"},
 		{"POST", "/v1/accounts/shop/data-keys", "", 200, ""},
 		{"PUT", "/v1/accounts/shop/oidc-keys", `{"provider":"https://id.example","jwks":"{}"}`, 409, "error"},
 		{"POST", "/v1/events/credentials", `{"account":"222222222222","rotate":true}`, 200, "account ca password subject urls user"},
