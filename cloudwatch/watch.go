@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
@@ -95,7 +96,7 @@ func (s *Service) handleAlarm(ctx context.Context, x fsm.Alarm, judged map[fsm.A
 
 func (s *Service) evaluateAlarm(ctx context.Context, x fsm.Alarm) error {
 	v, err := s.verdict(ctx, x)
-	if err != nil || v.state == "" || v.state == x.State {
+	if err != nil || v.state == "" || v.state == x.State && !changesFailure(x.Reason, v.reason) {
 		return err
 	}
 	return s.change(ctx, func(d *fsm.Draft) error {
@@ -105,6 +106,14 @@ func (s *Service) evaluateAlarm(ctx context.Context, x fsm.Alarm) error {
 		}
 		return s.turn(d, now, v)
 	})
+}
+
+// evaluationFailed starts the reason of an alarm whose expression is refused.
+const evaluationFailed = "Evaluation failed: "
+
+// changesFailure reports whether evaluation has started or stopped to fail. That is recorded even if the state stays.
+func changesFailure(old, reason string) bool {
+	return strings.HasPrefix(old, evaluationFailed) != strings.HasPrefix(reason, evaluationFailed)
 }
 
 // verdict reads what an alarm is about, and decides.
@@ -123,7 +132,7 @@ func (s *Service) verdict(ctx context.Context, x fsm.Alarm) (verdict, error) {
 	window := span{from: end - period*int64(*d.EvaluationPeriods+more), to: end}
 	r, err := s.alarmSeries(ctx, string(x.Account), queries, window)
 	if refused, ok := errors.AsType[*protocol.Error](err); ok { // the alarm must not stay OK unnoticed
-		return verdict{state: stateUnknown, reason: fmt.Sprintf("Evaluation failed: %.900s", refused.Message)}, nil
+		return verdict{state: stateUnknown, reason: fmt.Sprintf("%s%.900s", evaluationFailed, refused.Message)}, nil
 	}
 	if err != nil || r.StatusCode == types.StatusCodePartialData { // too few nodes answer to tell
 		return verdict{}, err

@@ -65,5 +65,16 @@ func TestABrokenAlarmAffectsNoOther(t *testing.T) {
 	if err := put("a", good); err != nil {
 		t.Fatal(err)
 	}
+	key := fsm.AlarmKey(ec2test.AliceID, "b")
+	r.write(func(d *fsm.Draft) {
+		x, _ := fsm.Alarms.Read(d, key)
+		x.Reason = "Unchecked: Initial alarm creation"
+		fsm.Alarms.Save(d, key, x)
+	})
 	check(0, stateAlarm, stateUnknown, stateAlarm)
+	r.View(func(v *fsm.View) {
+		if x, _ := fsm.Alarms.Get(v, key); !strings.Contains(x.Reason, "TIME_SERIESX does not exist") {
+			t.Errorf("the reason is %q", x.Reason)
+		}
+	})
 }
