@@ -17,11 +17,9 @@ var errQuarantined = errors.New("the VPC is quarantined on this node: see `hive 
 
 // plan computes the desired network. A VPC whose plan panics keeps the network that it has. The caller holds d.mu.
 func (d *Dataplane) plan(v *fsm.View) vpc.State {
-	if d.run != nil {
-		d.planner.Isolate = func(x fsm.VPC, compute func()) bool {
-			current := fsm.VPCs.Revision(d.cfg.Control, x.ID)
-			return supervise.Do(d.run, supervise.Record("network plan of VPC", x.ID, x.Rev, current), compute)
-		}
+	d.planner.Isolate = func(x fsm.VPC, compute func()) bool {
+		current := fsm.VPCs.Revision(d.cfg.Control, x.ID)
+		return d.supervised(supervise.Record("network plan of VPC", x.ID, x.Rev, current), compute)
 	}
 	want := d.planner.Wanted(v, d.cfg.Node, d.underlay(v))
 	for _, id := range want.Skipped {
@@ -41,8 +39,17 @@ func (d *Dataplane) ensureUnlessQuarantined(want vpc.Space, look bool) error {
 		return err
 	}
 	network := supervise.Record("network of VPC", want.VPC, rev, current)
-	if !supervise.Do(d.run, network, func() { _, err = d.ensure(want, look) }) {
+	if !d.supervised(network, func() { _, err = d.ensure(want, look) }) {
 		return errQuarantined
 	}
 	return err
+}
+
+// supervised is supervise.Do with the supervisor of Run's context. Before Run there is none. The caller holds d.mu.
+func (d *Dataplane) supervised(r supervise.Resource, handle func()) bool {
+	if d.run == nil {
+		handle()
+		return true
+	}
+	return supervise.Do(d.run, r, handle)
 }
