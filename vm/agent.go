@@ -82,18 +82,19 @@ const (
 
 // Config holds an agent's dependencies and settings. Durations and counts of 0 mean the default.
 type Config struct {
-	Node    fsm.NodeID
-	Dir     string // state files, firmware variables, consoles
-	RunDir  string // sockets; at most 70 bytes long
-	Control Group
-	Volumes Volumes
-	Network Network
-	Sealer  Sealer
-	Peers   Peers               // nil: instances stay where they are
-	Wrap    []string            // put before QEMU's command line; the wrapper must exec QEMU, not fork it
-	GPUs    map[string][]string // PCI addresses of the devices for each family of instance types
-	Clock   func() time.Time
-	Log     *slog.Logger
+	Node     fsm.NodeID
+	Dir      string // state files, firmware variables, consoles
+	RunDir   string // sockets; at most 70 bytes long
+	Control  Group
+	Volumes  Volumes
+	Network  Network
+	Sealer   Sealer
+	Peers    Peers               // nil: instances stay where they are
+	Wrap     []string            // put before QEMU's command line; the wrapper must exec QEMU, not fork it
+	GPUs     map[string][]string // PCI addresses of the devices for each family of instance types
+	Baseline func() string       // the CPU baseline of guests that start now; nil or "": none
+	Clock    func() time.Time
+	Log      *slog.Logger
 
 	Unthrottled func() bool // whether volumes may exceed the performance of their type; nil: never
 
@@ -119,6 +120,8 @@ type Agent struct {
 	host    host
 	guests  map[fsm.InstanceID]*guest
 	failure string // the last error of reading the state, so that it is logged once
+	// loadErrors has the last output of each QEMU that ended while its guest was arriving, until the source asks.
+	loadErrors map[fsm.InstanceID]string
 }
 
 // host describes how guests run on this node.
@@ -162,6 +165,7 @@ func New(cfg Config) (*Agent, error) {
 	}
 	return &Agent{
 		cfg: cfg, cgroups: cgroups, launches: make(chan struct{}, cfg.Launches), probed: make(chan struct{}), guests: map[fsm.InstanceID]*guest{},
+		loadErrors: map[fsm.InstanceID]string{},
 	}, nil
 }
 

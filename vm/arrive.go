@@ -13,7 +13,6 @@ import (
 
 	"hive/fsm"
 	"hive/vm/qemu"
-	"hive/vm/qmp"
 )
 
 const (
@@ -27,6 +26,7 @@ const (
 type arrival struct {
 	until  time.Time // when it is given up, unless something happens before
 	coming bool      // its memory is being copied: QEMU ends if that ends early
+	opened bool      // the volumes were given to this node
 	here   bool      // the records say that it is here
 }
 
@@ -52,6 +52,7 @@ func (g *guest) arrive(ctx context.Context, o offer) (answer arrivalAnswer, err 
 			return answer, err
 		}
 	}
+	g.swapLoadError("")
 	spec, err := g.spec(r)
 	if err == nil {
 		err = suits(o, spec)
@@ -69,12 +70,8 @@ func (g *guest) arrive(ctx context.Context, o offer) (answer arrivalAnswer, err 
 	if err := g.prepare(ctx, r, o, spec); err != nil {
 		return answer, errors.Join(err, g.turnAway(context.WithoutCancel(ctx)))
 	}
-	err = g.setCapabilities(ctx, map[string]bool{"events": true, "postcopy-ram": true})
-	if refused := (*qmp.Error)(nil); errors.As(err, &refused) { // the kernel may not permit it
-		return answer, g.setCapabilities(ctx, map[string]bool{"events": true})
-	}
 	g.log.Info("a guest is coming", "from", o.From)
-	return arrivalAnswer{Postcopy: err == nil}, err
+	return arrivalAnswer{Waits: true}, g.setCapabilities(ctx, map[string]bool{"events": true})
 }
 
 // suits checks whether the guest can go on on this node's processor.
@@ -82,7 +79,7 @@ func suits(o offer, spec qemu.Spec) error {
 	if spec.Accel != o.Accel {
 		return immovable("guests run by %s here, and it runs by %s", spec.Accel, o.Accel)
 	}
-	if o.Accel != qemu.KVM {
+	if o.Accel != qemu.KVM || o.Model != nil && len(o.Model.Properties) > 0 { // checkCPU compares those
 		return nil
 	}
 	has, err := qemu.HostFeatures()
@@ -98,6 +95,13 @@ func suits(o offer, spec qemu.Spec) error {
 // prepare starts the QEMU with the devices of the offer.
 func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) error {
 	spec.Machine, spec.Incoming = o.Machine, true
+	if o.Model != nil {
+		offloads, err := qemu.PinnedOffloads(ctx, spec.Binary)
+		if err != nil {
+			return err
+		}
+		spec.CPU, spec.Offloads = *o.Model, offloads
+	}
 	for _, x := range r.disks {
 		at, ok := o.Volumes[x.ID]
 		if !ok {
@@ -129,9 +133,11 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 			return fmt.Errorf("interface %s: %w", n.ID, err)
 		}
 		taps = append(taps, tap)
-		spec.NICs = append(spec.NICs, qemu.NIC{Name: at.Name, MAC: n.MAC, MTU: at.MTU, Bus: at.Port})
+		spec.NICs = append(spec.NICs, qemu.NIC{Name: at.Name, MAC: n.MAC, MTU: at.MTU, Bus: at.Port, Offloads: at.Offloads})
 	}
-	if err := g.launchQEMU(ctx, spec, taps); err != nil {
+	if err := g.launchQEMU(ctx, spec, taps); errors.Is(err, errStart) {
+		return immovable("%v", err)
+	} else if err != nil {
 		return err
 	}
 	version, err := g.version(ctx)
@@ -141,7 +147,7 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 	if version != o.Version && o.Accel == qemu.TCG {
 		return immovable("QEMU %s is here, whose emulated processor differs from that of %s", version, o.Version)
 	}
-	return nil
+	return g.checkCPU(ctx, spec.CPU.Properties)
 }
 
 // reachVolume serves a volume of a guest that still runs on another node.
@@ -177,8 +183,8 @@ func (g *guest) receive(ctx context.Context) (net.Conn, error) {
 
 // openArrived opens the volumes of a guest that is about to go on here.
 func (g *guest) openArrived(ctx context.Context, given map[fsm.VolumeID]uint64) error {
-	if g.st == nil || !g.st.Arriving {
-		return fmt.Errorf("%s: %w", g.id, ErrNotHere)
+	if g.st == nil || !g.st.Arriving || g.arrival == nil {
+		return errNoArrival
 	}
 	g.st.Volumes = given
 	if err := g.save(); err != nil {
@@ -189,8 +195,87 @@ func (g *guest) openArrived(ctx context.Context, given map[fsm.VolumeID]uint64) 
 			return fmt.Errorf("open volume %s: %w", id, err)
 		}
 	}
-	g.open = true
-	return nil
+	g.open, g.arrival.opened = true, true
+	_, err := g.status(ctx) // the source gives up the guest next, so QEMU must still be there
+	return err
+}
+
+var errNoArrival = errors.New("the QEMU process for the incoming guest has ended")
+
+// resumeArrived resumes a guest that belongs to this node by now, unless it has resumed already.
+func (g *guest) resumeArrived(ctx context.Context, boot uint64) error {
+	if err := g.a.cfg.Control.ReadIndex(ctx); err != nil {
+		return err
+	}
+	r, err := g.look()
+	if err == nil && g.st != nil && g.st.Arriving {
+		_, err = g.arriving(ctx, r)
+	}
+	if err == nil && (g.st == nil || g.st.Boot != boot || g.proc == nil || g.proc.Gone()) {
+		return errNoArrival
+	}
+	return err
+}
+
+// cancelArrival ends the QEMU that waits for a guest. It returns the errors that QEMU has reported, if any.
+func (g *guest) cancelArrival(ctx context.Context, _ any) (reason string, err error) {
+	if g.st != nil && g.st.Arriving {
+		err = g.turnAway(ctx)
+	}
+	return g.swapLoadError(""), err
+}
+
+// swapLoadError stores why the guest could not be loaded, and returns the previous reason. The agent keeps it because
+// the guest's goroutine and directory may be gone before the source asks.
+func (g *guest) swapLoadError(reason string) string {
+	g.a.mu.Lock()
+	defer g.a.mu.Unlock()
+	previous := g.a.loadErrors[g.id]
+	if delete(g.a.loadErrors, g.id); reason != "" {
+		g.a.loadErrors[g.id] = reason
+	}
+	return previous
+}
+
+// loadError returns QEMU's last messages. The cause precedes the line that says that the load has failed.
+func (g *guest) loadError() string {
+	raw, err := os.ReadFile(g.file(logFile))
+	if err != nil {
+		return err.Error()
+	}
+	var messages []string
+	for line := range strings.Lines(string(raw[max(0, len(raw)-1024):])) {
+		if _, message, ok := strings.Cut(line, ": "); ok && !strings.HasPrefix(message, "warning") {
+			messages = append(messages, strings.TrimSpace(message))
+		}
+	}
+	return strings.Join(messages, "; ")
+}
+
+// expected reports whether a guest that still belongs to its source may yet be handed to this node.
+func (g *guest) expected(ctx context.Context, r record) (bool, error) {
+	if r.mine || !r.Runs() || r.Boot+1 != g.st.Boot {
+		return false, nil
+	}
+	source, err := g.lookAs(r.Node)
+	if err != nil {
+		return false, err
+	}
+	if !source.mine { // changed since r was read, perhaps by the handover: the next step decides
+		return true, nil
+	}
+	if slices.ContainsFunc(source.disks, func(x fsm.Volume) bool { return x.Owner == g.a.cfg.Node && !x.Multi }) {
+		return true, nil // the handover may commit at any moment
+	}
+	if g.arrival == nil || g.arrival.opened {
+		return false, nil
+	}
+	if g.arrival.coming {
+		if status, err := g.status(ctx); err == nil && status == "inmigrate" {
+			g.arrival.until = g.a.cfg.Clock().Add(offerTime)
+		}
+	}
+	return g.a.cfg.Clock().Before(g.arrival.until), nil
 }
 
 // arriving looks after a guest that is on its way here.
@@ -206,10 +291,10 @@ func (g *guest) arriving(ctx context.Context, r record) (time.Duration, error) {
 		return soon, g.save() // and it is started again, as after a crash
 	}
 	if !here {
-		if g.arrival == nil || !g.arrival.coming && now.After(g.arrival.until) || r.mine {
-			return soon, g.turnAway(ctx)
+		if expected, err := g.expected(ctx, r); expected || err != nil {
+			return retry, err
 		}
-		return retry, nil
+		return soon, g.turnAway(ctx)
 	}
 	if err := g.connect(ctx); err != nil {
 		return 0, err
@@ -230,7 +315,7 @@ func (g *guest) arriving(ctx context.Context, r record) (time.Duration, error) {
 		}
 		return 20 * time.Millisecond, nil
 	}
-	if status == paused { // as it was when it left
+	if status == paused {
 		if err := g.execute(ctx, "cont", nil, nil); err != nil {
 			return 0, err
 		}
@@ -243,6 +328,9 @@ func (g *guest) arriving(ctx context.Context, r record) (time.Duration, error) {
 
 // turnAway removes what waits for a guest that does not come.
 func (g *guest) turnAway(ctx context.Context) error {
+	if g.arrival != nil && g.arrival.coming {
+		g.swapLoadError(g.loadError())
+	}
 	g.arrival = nil
 	if g.st == nil {
 		return nil

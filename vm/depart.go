@@ -12,16 +12,14 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/carry"
 	"hive/vm/qemu"
-	"hive/vm/qmp"
 )
 
 // QEMU's states of a guest that stands still because it moves, or was to move.
 const (
 	leaving = "finish-migrate" // QEMU has stopped it for the last part, or is calling the move off
 	paused  = "paused"         // the agent has stopped it
-	stayed  = "postmigrate"    // the move was called off, and QEMU waits for a command to let it go on
+	stayed  = "postmigrate"    // the copying has ended, and QEMU waits for a command to resume it
 )
 
 const (
@@ -30,8 +28,8 @@ const (
 	switchTime    = 30 * time.Second       // for the other node to open the volumes, while the guest stands still
 	// pauseMax is how long QEMU may expect to need for the last part of the memory, in ms.
 	pauseMax = 300
-	// copiesMax is how often the memory may be copied before the guest has to do without some of it.
-	copiesMax = 3
+	// stallTime is how long the copying may make no progress, for example because the target hangs.
+	stallTime = 30 * time.Second
 )
 
 // Moving is the progress of a guest to another node.
@@ -80,36 +78,30 @@ func (g *guest) depart(ctx context.Context, to fsm.NodeCapacity, tell func(Movin
 	g.log.Info("the guest begins to move", "to", to.Node)
 	began := g.a.cfg.Clock()
 	life := g.a.lifetime() // from now on it does not matter whether somebody waits for the answer
-	moved := false
-	defer func() {
-		if !moved {
-			g.log.Warn("the guest stays, for it could not move", "to", to.Node, "err", err)
-			err = errors.Join(err, g.stay(life, to.Node))
-		}
-	}()
 	var there arrivalAnswer
-	if err := g.askPeer(ctx, to.Node, http.MethodPost, "arrival", o, &there); err != nil {
-		return out, err
+	if err = g.askPeer(ctx, to.Node, http.MethodPost, "arrival", o, &there); err == nil {
+		out, err = g.transfer(ctx, r, target{to.Node, there}, tell)
 	}
-	sent := g.a.cfg.Clock()
-	if err := g.send(ctx, to.Node, there); err != nil {
-		return out, err
+	loaded := g.a.cfg.Clock()
+	if err == nil { // without a quorum, the handover would keep the guest paused
+		reading, cancel := context.WithTimeout(ctx, commandTime)
+		err = g.a.cfg.Control.ReadIndex(reading)
+		cancel()
 	}
-	if err := g.copyMemory(ctx, r, there, tell); err != nil {
-		return out, err
+	if err != nil {
+		return out, g.stay(life, to.Node, errors.Join(err, g.resume(context.WithoutCancel(life))))
 	}
-	if moved, err = g.handOver(life, r, to); !moved { // the guest stands still meanwhile
-		return out, err
+	if moved, err := g.handOver(life, r, to); !moved {
+		return out, g.stay(life, to.Node, errors.Join(err, g.comeBack(life)))
 	}
-	last := context.WithoutCancel(life) // only this daemon can carry the rest
-	if out, err = g.finish(last); err != nil {
-		err = errors.Join(err, g.kill(last)) // QEMU might have it run on here
-		g.log.Error("the guest was lost on its way: it starts again on the other node", "to", to.Node, "err", err)
-		return out, fmt.Errorf("the guest was lost on its way, and starts again on %s: %w", to.Node, err)
+	last, cancel := context.WithTimeout(context.WithoutCancel(life), goOnTime)
+	defer cancel()
+	if there.Waits {
+		if err := g.askPeer(last, to.Node, http.MethodPost, "arrival/resume", r.Boot+1, nil); err != nil {
+			return out, fmt.Errorf("the instance is on %s now, which has not confirmed that it runs: %w", to.Node, err)
+		}
 	}
-	if g.st.Accel == qemu.TCG {
-		out.Pause = g.since(sent).Milliseconds()
-	}
+	out.Pause += g.since(loaded).Milliseconds()
 	g.log.Info("the guest has moved", "to", to.Node, "took", g.since(began).Round(time.Millisecond), "pause_ms", out.Pause)
 	return out, g.leave(last, to.Node)
 }
@@ -140,13 +132,22 @@ func (g *guest) describe(ctx context.Context, r record) (offer, error) {
 		o.Interfaces[r.Interface] = plugged{Name: qemu.PrimaryNIC}
 	}
 	for id, at := range o.Interfaces {
-		where := map[string]any{"path": "/machine/peripheral/" + at.Name, "property": "host_mtu"}
-		if err := g.execute(ctx, "qom-get", where, &at.MTU); err != nil {
+		path := "/machine/peripheral/" + at.Name
+		if err := g.property(ctx, path, "host_mtu", &at.MTU); err != nil {
+			return o, err
+		}
+		if at.Offloads, err = g.offloads(ctx, path); err != nil {
 			return o, err
 		}
 		o.Interfaces[id] = at
 	}
-	if err := g.execute(ctx, "qom-get", map[string]any{"path": "/machine", "property": "type"}, &o.Machine); err != nil {
+	o.Model = &qemu.CPU{Baseline: g.st.Baseline}
+	if r.Arch == qemu.X86 {
+		if o.Model.Properties, err = g.cpuProperties(ctx); err != nil {
+			return o, err
+		}
+	}
+	if err := g.property(ctx, "/machine", "type", &o.Machine); err != nil {
 		return o, err
 	}
 	o.Machine = strings.TrimSuffix(o.Machine, "-machine")
@@ -178,106 +179,6 @@ func (g *guest) unsettled(r record) string {
 		}
 	}
 	return ""
-}
-
-// send has QEMU begin to copy the guest to the QEMU that waits on the other node. An emulated guest stands still from now on. While QEMU (7.2 for
-// one) copies the memory, it does not notice everything that emulated processors write, and the guest would go on with old contents in some pages.
-func (g *guest) send(ctx context.Context, to fsm.NodeID, there arrivalAnswer) error {
-	far, err := g.a.cfg.Peers.Open(ctx, to, g.id, arrivalWay)
-	if err != nil {
-		return fmt.Errorf("node %s: %w", to, err)
-	}
-	near, theirs, err := pair()
-	if err != nil {
-		return errors.Join(err, far.Close())
-	}
-	defer theirs.Close() //nolint:errcheck // QEMU has its own descriptor
-	// Unsupervised: it only copies bytes.
-	go carry.Both(near, near, far) // ends with either QEMU's end of the migration
-	err = g.giveFile(ctx, migrationFile, theirs)
-	if err == nil {
-		err = g.setCapabilities(ctx, map[string]bool{"events": true, "auto-converge": true, "pause-before-switchover": true, "postcopy-ram": there.Postcopy})
-	}
-	if err == nil {
-		err = g.execute(ctx, "migrate-set-parameters", map[string]any{"downtime-limit": pauseMax, "max-bandwidth": g.a.cfg.MoveRate}, nil)
-	}
-	if err == nil && g.st.Accel == qemu.TCG {
-		err = g.execute(ctx, "stop", nil, nil)
-	}
-	if err == nil {
-		err = g.execute(ctx, "migrate", map[string]any{"uri": "fd:" + migrationFile}, nil)
-	}
-	if err != nil {
-		return errors.Join(err, near.Close())
-	}
-	return nil
-}
-
-// copyMemory returns when the guest stands still and only the last part of it has to be copied. QEMU slows down a guest that writes faster than its
-// memory is copied. If that does not suffice, the guest stops now, and gets the rest on the other node when it needs it.
-func (g *guest) copyMemory(ctx context.Context, r record, there arrivalAnswer, tell func(Moving)) error {
-	for rest := false; ; {
-		s, err := g.migration(ctx)
-		if err != nil {
-			return err
-		}
-		tell(Moving{Total: s.RAM.Total, Left: s.RAM.Remaining, Copied: s.RAM.Transferred})
-		switch s.Status {
-		case "pre-switchover":
-			return nil
-		case "failed", "cancelled", "completed":
-			return fmt.Errorf("QEMU ended the copying: %s %s", s.Status, s.Error)
-		}
-		if there.Postcopy && !rest && s.RAM.Transferred > copiesMax*s.RAM.Total {
-			g.log.Info("the guest writes faster than its memory is copied: it gets the rest on the other node", "left", s.RAM.Remaining)
-			if err := g.execute(ctx, "migrate-start-postcopy", nil, nil); err != nil {
-				return err
-			}
-			rest = true
-		}
-		now, err := g.look()
-		if err != nil {
-			return err
-		}
-		if !now.mine || now.State != fsm.InstanceRunning || now.Boot != r.Boot {
-			return immovable("it is %s meanwhile", now.State)
-		}
-		if why := g.unsettled(now); why != "" {
-			return immovable("%s", why)
-		}
-		if err := g.hearMigration(ctx); err != nil {
-			return err
-		}
-	}
-}
-
-// hearMigration waits for the next event about the migration, or for a moment.
-func (g *guest) hearMigration(ctx context.Context) error {
-	mon := g.monitor()
-	if mon == nil {
-		return qmp.ErrClosed
-	}
-	timer := time.NewTimer(migrationLook)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-timer.C:
-			return nil
-		case <-g.wake:
-			return nil
-		case e, ok := <-mon.Events():
-			switch {
-			case !ok:
-				g.hangUp()
-				return qmp.ErrClosed
-			case e.Name == "MIGRATION":
-				return nil
-			}
-			g.heard(ctx, e)
-		}
-	}
 }
 
 // handOver gives the volumes to the other node, and then the instance. It returns whether the instance is the other node's.
@@ -353,40 +254,19 @@ func (g *guest) giveVolumes(ctx context.Context, r record, to fsm.NodeID) (map[f
 	return nil, errEnding
 }
 
-// finish has QEMU copy the last part.
-func (g *guest) finish(ctx context.Context) (Moving, error) {
-	if err := g.execute(ctx, "migrate-continue", map[string]any{"state": "pre-switchover"}, nil); err != nil {
-		return Moving{}, err
-	}
-	for {
-		s, err := g.migration(ctx)
-		if err != nil {
-			return Moving{}, err
-		}
-		switch s.Status {
-		case "completed":
-			if s.Took == 0 { // QEMU sets the times just after the status
-				continue
-			}
-			return Moving{Total: s.RAM.Total, Copied: s.RAM.Transferred, Pause: s.Downtime}, nil
-		case "failed", "cancelled", lostMemory:
-			return Moving{}, errors.New("QEMU could not copy the last part: " + s.Error)
-		}
-		if err := g.hearMigration(ctx); err != nil {
-			return Moving{}, err
-		}
-	}
-}
-
-// stay has the guest go on here, after an attempt to move it.
-func (g *guest) stay(ctx context.Context, to fsm.NodeID) error {
-	err := g.comeBack(ctx)
+// stay cleans up the target of a failed migration, and returns the cause with what the target knows of it.
+func (g *guest) stay(ctx context.Context, to fsm.NodeID, cause error) error {
 	calling, cancel := context.WithTimeout(ctx, commandTime)
 	defer cancel()
-	if away := g.askPeer(calling, to, http.MethodDelete, "arrival", nil, nil); away != nil {
+	var reason string
+	if away := g.askPeer(calling, to, http.MethodDelete, "arrival", nil, &reason); away != nil {
 		g.log.Info("the other node clears up by itself", "node", to, "err", away)
 	}
-	return err
+	if reason != "" && errors.Is(cause, errTransfer) {
+		cause = immovable("%v; QEMU on %s: %s", cause, to, reason)
+	}
+	g.log.Warn("the guest stays, for it could not move", "to", to, "err", cause)
+	return cause
 }
 
 // comeBack takes the volumes back, if they were given away, and has QEMU call off the migration. The guest then runs on.
@@ -398,7 +278,11 @@ func (g *guest) comeBack(ctx context.Context) error {
 	if err != nil || !r.mine {
 		return err
 	}
-	if slices.ContainsFunc(r.disks, func(x fsm.Volume) bool { return x.Owner != g.a.cfg.Node && !x.Multi }) {
+	given := func(x fsm.Volume) bool { // or taken back by a daemon that was killed before it saved that
+		had, ok := g.st.Volumes[x.ID]
+		return !x.Multi && (x.Owner != g.a.cfg.Node || ok && x.Attachment.State == fsm.Attached && had != x.Generation)
+	}
+	if slices.ContainsFunc(r.disks, given) {
 		now, err := g.giveVolumes(ctx, r, g.a.cfg.Node)
 		if err != nil {
 			return err
@@ -411,18 +295,22 @@ func (g *guest) comeBack(ctx context.Context) error {
 		if err := g.save(); err != nil {
 			return err
 		}
-		g.open = false // the next step opens them; until then the guest waits for its disks
+		g.open = false
 	}
+	return errors.Join(g.reopen(ctx), g.resume(ctx)) // if the volumes do not open yet, the guest waits for its disks
+}
+
+// resume cancels the migration and resumes the guest. The caller knows that no handover can commit any more.
+func (g *guest) resume(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, switchTime)
+	defer cancel()
 	if err := g.connect(ctx); err != nil {
 		return err
 	}
 	if err := g.execute(ctx, "migrate_cancel", nil, nil); err != nil {
 		return err
 	}
-	if err := g.goOn(ctx); err != nil {
-		return err
-	}
-	return g.reopen(ctx)
+	return g.goOn(ctx)
 }
 
 // goOn has a guest run on after its move was called off. QEMU does so itself if it was QEMU that had stopped the guest.

@@ -122,17 +122,13 @@ func AskToMove(ctx context.Context, client *http.Client, base string, id fsm.Ins
 
 // handleArrivals serves nodes whose guests move here. They POST an offer to /instance/{id}/arrival, the new generations of the volumes to
 // …/arrival/volumes, and what the guest has printed to …/arrival/console. DELETE calls the move off. The answer is 409 if the guest cannot go on
-// here.
+// here. POST …/arrival/resume confirms that the guest runs here.
 func (a *Agent) handleArrivals(mux *http.ServeMux) {
 	mux.HandleFunc("POST /instance/{id}/arrival", arrivalCall(a, (*guest).arrive))
 	mux.HandleFunc("POST /instance/{id}/arrival/volumes", arrivalCall(a, nothing((*guest).openArrived)))
 	mux.HandleFunc("POST /instance/{id}/arrival/console", arrivalCall(a, nothing((*guest).keepEarlier)))
-	mux.HandleFunc("DELETE /instance/{id}/arrival", arrivalCall(a, nothing(func(g *guest, ctx context.Context, _ any) error {
-		if g.st == nil || !g.st.Arriving {
-			return nil
-		}
-		return g.turnAway(ctx)
-	})))
+	mux.HandleFunc("POST /instance/{id}/arrival/resume", arrivalCall(a, nothing((*guest).resumeArrived)))
+	mux.HandleFunc("DELETE /instance/{id}/arrival", arrivalCall(a, (*guest).cancelArrival))
 }
 
 // maxArrival bounds what another node may send at once.

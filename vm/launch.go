@@ -92,6 +92,12 @@ func (g *guest) start(ctx context.Context, r record) error {
 	if err != nil {
 		return err
 	}
+	if g.a.cfg.Baseline != nil && r.Arch == qemu.X86 {
+		spec.CPU.Baseline = g.a.cfg.Baseline()
+	}
+	if spec.Offloads, err = qemu.PinnedOffloads(ctx, spec.Binary); err != nil {
+		return fmt.Errorf("%w: %w", errStart, err)
+	}
 	for _, x := range r.disks {
 		socket, export, err := g.a.cfg.Volumes.Attach(ctx, x.ID, x.GuestGeneration())
 		if err != nil {
@@ -132,7 +138,7 @@ func (g *guest) launchQEMU(ctx context.Context, spec qemu.Spec, taps []*os.File)
 		return fmt.Errorf("%w: %w", errStart, err)
 	}
 	mark := proc.Mark()
-	g.proc, g.st.Process, g.st.Accel = proc, &mark, spec.Accel
+	g.proc, g.st.Process, g.st.Accel, g.st.Baseline = proc, &mark, spec.Accel, spec.CPU.Baseline
 	if err := g.save(); err != nil {
 		return err
 	}

@@ -102,7 +102,6 @@ func (g *guest) heard(ctx context.Context, e qmp.Event) {
 		Node      string `json:"node-name"`
 		Operation string `json:"operation"`
 		Reason    string `json:"reason"`
-		Status    string `json:"status"`
 	}
 	if len(e.Data) > 0 {
 		if err := json.Unmarshal(e.Data, &data); err != nil {
@@ -113,13 +112,6 @@ func (g *guest) heard(ctx context.Context, e qmp.Event) {
 	switch e.Name {
 	case "DEVICE_DELETED":
 		g.dropLeftOver(ctx, data.Device)
-	case "MIGRATION":
-		if data.Status == lostMemory {
-			g.log.Error("the node from which the guest came was lost before it had sent all memory: the guest is started again")
-			if err := g.kill(ctx); err != nil {
-				g.complain(err)
-			}
-		}
 	case "GUEST_PANICKED":
 		g.record(ctx, e, "the guest's kernel has panicked")
 	case "BLOCK_IO_ERROR":

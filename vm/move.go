@@ -13,18 +13,19 @@ import (
 	"slices"
 
 	"hive/fsm"
+	"hive/vm/qemu"
 )
 
 // A running guest moves in these steps. The node that has it does them (depart.go), and asks the other one for its part (arrive.go).
 //
 //  1. The other node starts a QEMU with the same devices, which waits. Its disks are served by the first node, its taps lead nowhere.
 //  2. QEMU copies the memory, while the guest runs on.
-//  3. When little is left, QEMU stops the guest and flushes its disks. The cluster gives the volumes to the other node, which opens them.
-//  4. The cluster records that the instance is on the other node. Packets go there from now on.
-//  5. QEMU copies the rest, and the guest goes on.
+//  3. When little is left, QEMU pauses the guest, flushes its disks and copies the rest. The target loads it and
+//     stays paused.
+//  4. The cluster gives the volumes to the other node, which opens them.
+//  5. The cluster records that the instance is on the other node. Packets go there, and the guest resumes there.
 //
-// Up to the fourth step, everything that fails leaves the guest running where it was. After it, a failure is like one of the host: the instance
-// starts again on the other node.
+// The source has the whole guest until the fifth step, so any failure before it resumes the guest on the source.
 
 // Ways to Agent.Open that serve a move.
 const (
@@ -37,10 +38,11 @@ type offer struct {
 	From       fsm.NodeID                  `json:"from"`
 	Boot       uint64                      `json:"boot"`
 	Reboots    uint64                      `json:"reboots"`
-	Machine    string                      `json:"machine"`       // QEMU's name of the machine type
-	Accel      string                      `json:"accel"`         // kvm, tcg
-	Version    string                      `json:"version"`       // of QEMU; emulated processors differ between versions
-	CPU        []string                    `json:"cpu,omitempty"` // features of the host's processor, for kvm
+	Machine    string                      `json:"machine"`         // QEMU's name of the machine type
+	Accel      string                      `json:"accel"`           // kvm, tcg
+	Version    string                      `json:"version"`         // of QEMU; emulated processors differ between versions
+	CPU        []string                    `json:"cpu,omitempty"`   // features of the host's processor, for kvm
+	Model      *qemu.CPU                   `json:"model,omitempty"` // nil from 0.2.0, which pins neither CPU nor offloads
 	Volumes    map[fsm.VolumeID]plugged    `json:"volumes"`
 	Interfaces map[fsm.InterfaceID]plugged `json:"interfaces"`
 }
@@ -50,6 +52,8 @@ type plugged struct {
 	Name string `json:"name"`
 	Port string `json:"port"` // empty for the primary interface, which has its fixed place
 	MTU  int    `json:"mtu,omitempty"`
+
+	Offloads qemu.Offloads `json:"offloads,omitempty"`
 }
 
 // ErrImmovable means that a guest cannot move to a node while it runs. The text says why.
@@ -61,7 +65,8 @@ func immovable(format string, args ...any) error {
 
 // arrivalAnswer is the answer to an offer.
 type arrivalAnswer struct {
-	Postcopy bool `json:"postcopy"` // the guest may go on there before all of its memory is there
+	// Waits says that the target keeps a loaded guest paused. That of 0.2.0 does so only if it was sent paused.
+	Waits bool `json:"waits"`
 }
 
 // migrationFile is the name by which QEMU gets the connection to the other QEMU.
@@ -85,9 +90,6 @@ func (g *guest) migration(ctx context.Context) (migrationState, error) {
 	var s migrationState
 	return s, g.execute(ctx, "query-migrate", nil, &s)
 }
-
-// lostMemory is QEMU's state of a migration whose connection broke when the guest ran already on the other node, without all of its memory.
-const lostMemory = "postcopy-paused"
 
 // setCapabilities sets what both ends of a migration have to have alike.
 func (g *guest) setCapabilities(ctx context.Context, want map[string]bool) error {
@@ -133,7 +135,7 @@ func (g *guest) askPeer(ctx context.Context, node fsm.NodeID, method, what strin
 	case resp.StatusCode == http.StatusNotFound:
 		return immovable("node %s has an earlier version of Hive, or runs no instances now", node)
 	case resp.StatusCode == http.StatusConflict:
-		return immovable("node %s: %s", node, bytes.TrimSpace(text))
+		return immovable("node %s: %s", node, bytes.TrimPrefix(bytes.TrimSpace(text), []byte(ErrImmovable.Error()+": ")))
 	}
 	return fmt.Errorf("node %s: %s", node, bytes.TrimSpace(text))
 }

@@ -11,7 +11,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"hive/fsm"
@@ -172,11 +174,14 @@ func TestTheNextDaemonBringsBackWhatWasLeaving(t *testing.T) {
 			return err
 		}
 		var answer arrivalAnswer
-		err = errors.Join(g.askPeer(ctx, other, http.MethodPost, "arrival", o, &answer), g.send(ctx, other, answer), g.copyMemory(ctx, r, arrivalAnswer{}, func(Moving) {}))
-		if err != nil {
+		if err := g.askPeer(ctx, other, http.MethodPost, "arrival", o, &answer); err != nil {
 			return err
 		}
-		_, err = g.giveVolumes(ctx, r, other)
+		if _, err := g.transfer(ctx, r, target{other, answer}, func(Moving) {}); err != nil {
+			return err
+		}
+		given, err := g.giveVolumes(ctx, r, other)
+		err = errors.Join(err, g.askPeer(ctx, other, http.MethodPost, "arrival/volumes", given, nil))
 		here.cancel() // before anything else is done with the guest
 		return err
 	})
@@ -217,48 +222,96 @@ func TestAGuestIsShutDownToStartOnAnotherNode(t *testing.T) {
 	here.untilTrue("nothing of it here", func() bool { return here.pid() == 0 && !here.disks.isOpen(root) })
 }
 
-// A guest can go on before all of its memory is there. It gets the rest from the QEMU that it has left. Most kernels permit that to root only, so
-// the guests of this test run without jails.
-func TestAGuestGoesOnBeforeItsMemoryIsThere(t *testing.T) {
-	here, there := twoWorlds(t, func(c *Config) { c.MoveRate, c.Wrap = 200<<10, nil })
-	err := here.agent.ask(t.Context(), instance, func(ctx context.Context, g *guest) error {
-		r, err := g.look()
-		if err != nil {
-			return err
-		}
-		o, err := g.describe(ctx, r)
-		if err != nil {
-			return err
-		}
-		var answer arrivalAnswer
-		err = errors.Join(g.askPeer(ctx, other, http.MethodPost, "arrival", o, &answer), g.send(ctx, other, answer))
-		if err != nil || !answer.Postcopy {
-			return errors.Join(err, errors.New("the other node takes no guest without its memory"))
-		}
-		err = errors.Join(g.execute(ctx, "migrate-start-postcopy", nil, nil), g.copyMemory(ctx, r, answer, func(Moving) {}))
-		if err != nil {
-			return err
-		}
-		s, err := g.migration(ctx)
-		if err != nil || s.RAM.Remaining == 0 {
-			t.Errorf("nothing is left to copy: %+v, %v", s, err)
-		}
-		moved, err := g.handOver(ctx, r, room(other))
-		if !moved || err != nil {
-			return errors.Join(err, errors.New("it was not handed over"))
-		}
-		if _, err := g.finish(ctx); err != nil {
-			return err
-		}
-		return g.leave(ctx, other)
-	})
+// extraArgs wraps QEMU, and returns a function that sets additional arguments for the processes that start next.
+func extraArgs(t *testing.T, first string) (wrap func(*Config), set func(string)) {
+	dir := t.TempDir()
+	binary, err := qemu.FindEmulator(qemu.X86)
 	if err != nil {
 		t.Fatal(err)
 	}
+	set = func(args string) {
+		script := "#!/bin/sh\nexec " + binary + ` "$@" ` + args + "\n"
+		if err := os.WriteFile(filepath.Join(dir, "script"), []byte(script), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	set(first)
+	launcher := "#!/bin/sh\n. " + filepath.Join(dir, "script") + "\n"
+	if err := os.WriteFile(filepath.Join(dir, filepath.Base(binary)), []byte(launcher), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	return func(c *Config) { c.Wrap = nil }, set // a jail would hide the scripts
+}
+
+func TestAGuestStaysIfTheTargetCannotLoadIt(t *testing.T) {
+	wrap, set := extraArgs(t, "")
+	here, there := twoWorlds(t, wrap)
+	pid := here.pid()
+	for args, reason := range map[string]string{
+		"-global virtio-net-pci.vectors=9": "virtio-net", // fails with the device state, at the very end
+		"-m 128":                           "pc.ram",
+		"-cpu qemu64":                      "the CPU lacks",
+		"-device nonsense":                 "nonsense",
+	} {
+		set(args)
+		_, err := here.agent.Move(t.Context(), instance, room(other), func(Moving) {})
+		if !errors.Is(err, ErrImmovable) || !strings.Contains(err.Error(), reason) {
+			t.Errorf("%s: %v", args, err)
+		}
+		if i := here.untilState(fsm.InstanceRunning); i.Node != node || i.Boot != 1 || here.pid() != pid {
+			t.Fatalf("%s: %+v", args, i)
+		}
+		there.untilTrue("the target's cleanup", func() bool { return there.pid() == 0 && !there.taps.has(eni) })
+	}
 	here.disks.tell('p')
-	there.untilPrinted("P")
-	if i := here.untilState(fsm.InstanceRunning); i.Node != other || i.Boot != 2 || here.pid() != 0 {
-		t.Errorf("%+v", i)
+	here.untilPrinted("P")
+	set("")
+	if _, err := here.agent.Move(t.Context(), instance, room(other), func(Moving) {}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// hardware returns what the guest's QEMU would offer to a target.
+func (w *world) hardware() (o offer) {
+	w.t.Helper()
+	err := w.agent.ask(w.t.Context(), instance, func(ctx context.Context, g *guest) error {
+		r, err := g.look()
+		if err == nil {
+			o, err = g.describe(ctx, r)
+		}
+		return err
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return o
+}
+
+func TestAGuestKeepsItsCPUAndOffloads(t *testing.T) {
+	wrap, set := extraArgs(t, "-global virtio-net-pci.host_ufo=on") // as 0.2.0 starts guests
+	var baseline atomic.Value
+	baseline.Store("x86-64-v2")
+	here, there := twoWorlds(t, wrap, func(c *Config) { c.Baseline = func() string { return baseline.Load().(string) } })
+	before := here.hardware()
+	cpu, offloads := before.Model.Properties, before.Interfaces[eni].Offloads
+	if cpu["sse4.2"] != "on" || cpu["avx"] != "off" || !offloads["host_ufo"] || offloads["guest_ufo"] {
+		t.Errorf("CPU %v, offloads %v", cpu, offloads)
+	}
+	baseline.Store("")
+	set("-global virtio-net-pci.host_ufo=off -global virtio-net-pci.csum=off")
+	if _, err := here.agent.Move(t.Context(), instance, room(other), func(Moving) {}); err != nil {
+		t.Fatal(err)
+	}
+	after := there.hardware()
+	if !reflect.DeepEqual(before.Model, after.Model) || !reflect.DeepEqual(before.Interfaces, after.Interfaces) {
+		t.Errorf("before: %v %v\nafter: %v %v", before.Model, before.Interfaces, after.Model, after.Interfaces)
+	}
+	if err := here.agent.CheckBaseline(t.Context(), "x86-64-v3"); err != nil {
+		t.Error(err)
+	}
+	if err := here.agent.CheckBaseline(t.Context(), "x86-64-v4"); err == nil || !strings.Contains(err.Error(), "avx512") {
+		t.Errorf("a baseline that TCG lacks: %v", err)
 	}
 }
 

@@ -18,6 +18,7 @@ type state struct {
 	Boot      uint64                  `json:"boot"`
 	Process   *qemu.Mark              `json:"process,omitempty"`
 	Accel     string                  `json:"accel,omitempty"`
+	Baseline  string                  `json:"baseline,omitempty"`  // the CPU baseline that the guest started with
 	Interface fsm.InterfaceID         `json:"interface,omitempty"` // the primary one
 	Volumes   map[fsm.VolumeID]uint64 `json:"volumes,omitempty"`   // generations under which they may be open
 	// Interfaces are the others that may be plugged in, with the ids of their attachments.

@@ -102,7 +102,7 @@ func runDrain(c *cli.Context, o drainOptions) error {
 		}
 		sayInstances(out, now)
 	}
-	return out.answer(now, func(w io.Writer) {
+	err = out.answer(now, func(w io.Writer) {
 		switch {
 		case now.State == admin.DrainDone && now.Only:
 			fmt.Fprintf(w, "%s runs no instances: you can reboot it, and then use `hive node undrain %s`\n", now.Node, now.Node)
@@ -114,6 +114,11 @@ func runDrain(c *cli.Context, o drainOptions) error {
 			fmt.Fprintf(w, "%s\n", drainLeft(now))
 		}
 	})
+	if err == nil && !o.noWait && now.State == admin.DrainHeld && len(now.Instances) > 0 {
+		return fmt.Errorf("%s is not drained: %s could not be migrated; %s: %s",
+			now.Node, words.Plural(len(now.Instances), "instance"), now.Instances[0].ID, now.Instances[0].Why)
+	}
+	return err
 }
 
 func drainOf(c *cli.Context, o drainOptions, node fsm.NodeID) (now admin.Drain, err error) {

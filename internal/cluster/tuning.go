@@ -47,6 +47,8 @@ type Tuning struct {
 	ReplaceAfter time.Duration `json:"replace_after,omitempty"`
 	// RestartAfter is how long a node that was stopped may be away until its instances start on others; 0: DefaultRestartAfter.
 	RestartAfter time.Duration `json:"restart_after,omitempty"`
+	// CPUBaseline is the microarchitecture level of x86_64 guests that start from now on; "": that of their host.
+	CPUBaseline string `json:"cpu_baseline,omitempty"`
 	// OtherZones has the instances of a lost node start in other zones if their own has no room.
 	OtherZones bool `json:"other_zones,omitempty"`
 	// PlacesAfter is how long a node may be dead until others get its places for objects. 0 means the default, and less than that never.
@@ -76,6 +78,14 @@ const DefaultReplaceAfter = 15 * time.Minute
 // DefaultRestartAfter is the default of instances.restart-after: time for an upgrade or the restart of a host.
 const DefaultRestartAfter = 2 * time.Minute
 
+// CheckInstanceSettings refuses settings for instances at which a member of an older version would stop.
+func (t Tuning) CheckInstanceSettings(v *fsm.View) error {
+	if t.CPUBaseline != "" && !fsm.LevelReached(v, 3) {
+		return fmt.Errorf("%w: upgrade all nodes before you change this setting", fsm.ErrNewer)
+	}
+	return nil
+}
+
 // Rate configures a token bucket: calls per second, and the burst.
 type Rate struct {
 	PerSecond float64 `json:"per_second"`
@@ -94,7 +104,9 @@ func (t Tuning) Limit(service, op string) (Rate, bool) {
 
 // Settings returns all settings with their keys and values. "" means the default.
 func (t Tuning) Settings() [][2]string {
-	out := [][2]string{{"audit.days", number(int64(t.AuditDays))}, {"audit.keep", number(t.AuditKeep)}, {"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)}, {"nats.url", t.NATSURL},
+	out := [][2]string{{"audit.days", number(int64(t.AuditDays))}, {"audit.keep", number(t.AuditKeep)},
+		{"instances.cpu-baseline", t.CPUBaseline},
+		{"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)}, {"nats.url", t.NATSURL},
 		{"network.driver", driver(t.Switched)}, {"network.encrypted", yes(t.Encrypted)}, {"network.reachable", ranges(t.Reachable)}, {"placement.replace-after", patience(t.PlacesAfter)},
 		{"s3.acls", yes(t.PublicBuckets)}, {"s3.day", duration(t.LifecycleDay)}, {"s3.replication", number(t.ReplicationRate)}, {"sts.issuer", t.Issuer},
 		{"traces.percent", fraction(t.TracesShare)}, {"traces.url", t.TracesURL},
@@ -178,6 +190,13 @@ func (t *Tuning) Set(key, value string) error {
 			return bad("a number of events from 1 to 10000000")
 		}
 		t.AuditKeep = n
+	case "instances.cpu-baseline":
+		if !slices.Contains([]string{"", "host", "x86-64-v2", "x86-64-v3", "x86-64-v4"}, value) {
+			return bad("host, x86-64-v2, x86-64-v3 or x86-64-v4")
+		}
+		if t.CPUBaseline = value; value == "host" {
+			t.CPUBaseline = ""
+		}
 	case "instances.other-zones":
 		if !slices.Contains([]string{"", "true", "false"}, value) {
 			return bad("true or false")
@@ -271,7 +290,7 @@ func (t *Tuning) Set(key, value string) error {
 			t.ReplaceAfter = 0
 		}
 	default:
-		return fmt.Errorf("%w: there is no setting %q: audit.days, audit.keep, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)
+		return fmt.Errorf("%w: there is no setting %q: audit.days, audit.keep, instances.cpu-baseline, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)
 	}
 	return nil
 }
@@ -355,6 +374,9 @@ func (r *Registry) tune(ctx context.Context, edit func(*fsm.View, *Tuning) error
 				return err
 			}
 			if err := edit(v, &b.Tuning); err != nil {
+				return err
+			}
+			if err := b.Tuning.CheckInstanceSettings(v); err != nil {
 				return err
 			}
 			b.Epoch++

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"time"
 
 	"hive/ec2"
 	"hive/fsm"
@@ -15,30 +16,62 @@ import (
 // evacuation is what this node knows of the instances that it is to give away.
 type evacuation struct {
 	mu    sync.Mutex
-	stays map[fsm.InstanceID]string // why they cannot move while they run
+	stays map[fsm.InstanceID]failedMove
 }
 
-// reasons returns why instances stay.
-func (e *evacuation) reasons() map[fsm.InstanceID]string {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return maps.Clone(e.stays)
+// failedMove is the last attempt to migrate an instance.
+type failedMove struct {
+	why   string
+	order uint64    // Rev of the member's record; a changed drain, such as one with --stop, gets a new attempt
+	retry time.Time // no attempt before, because each may pause the guest
 }
 
-func (e *evacuation) note(id fsm.InstanceID, why string) {
+// moveBackoff is the time between two attempts to migrate an instance.
+const moveBackoff = time.Minute
+
+// stayReasons returns why instances stay on this node in spite of the current drain.
+func (n *Node) stayReasons() map[fsm.InstanceID]string {
+	n.leaving.mu.Lock()
+	stays := maps.Clone(n.leaving.stays)
+	n.leaving.mu.Unlock()
+	if len(stays) == 0 {
+		return nil
+	}
+	// The operator may have changed the drain a moment ago, through another node.
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	stale := n.control.ReadIndex(ctx) != nil
+	self, _, err := n.leavingInstances()
+	out := map[fsm.InstanceID]string{}
+	for id, failed := range stays {
+		if stale || err != nil || failed.order == self.Rev {
+			out[id] = failed.why
+		}
+	}
+	return out
+}
+
+func (e *evacuation) note(id fsm.InstanceID, failed failedMove) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.stays == nil {
-		e.stays = map[fsm.InstanceID]string{}
+		e.stays = map[fsm.InstanceID]failedMove{}
 	}
-	e.stays[id] = why
+	e.stays[id] = failed
+}
+
+// due reports whether it is time for an attempt to migrate an instance.
+func (e *evacuation) due(id fsm.InstanceID, order uint64) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.stays[id].order != order || time.Now().After(e.stays[id].retry)
 }
 
 // retain forgets the instances for which keep is false.
 func (e *evacuation) retain(keep func(fsm.InstanceID) bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	maps.DeleteFunc(e.stays, func(id fsm.InstanceID, _ string) bool { return !keep(id) })
+	maps.DeleteFunc(e.stays, func(id fsm.InstanceID, _ failedMove) bool { return !keep(id) })
 }
 
 // evacuate gives the instances of this node to others while an operator wishes that. Those that cannot move are tried again from time to time.
@@ -48,8 +81,8 @@ func (n *Node) evacuate(compute *ec2.Service, agent *vm.Agent) func(context.Cont
 			self, leaving, err := n.leavingInstances()
 			n.leaving.retain(func(id fsm.InstanceID) bool { _, ok := leaving[id]; return ok })
 			for id := range leaving {
-				if err == nil && ctx.Err() == nil {
-					err = n.giveAway(ctx, compute, agent, id, self.Instances == fsm.InstancesLeave)
+				if ctx.Err() == nil && n.leaving.due(id, self.Rev) {
+					err = errors.Join(err, n.giveAway(ctx, compute, agent, id, self))
 				}
 			}
 			return err
@@ -75,8 +108,9 @@ func (n *Node) leavingInstances() (self fsm.Member, out map[fsm.InstanceID]bool,
 	return self, out, err
 }
 
-// giveAway moves an instance. If it cannot move while it runs, restart has it shut down, and it starts on the other node.
-func (n *Node) giveAway(ctx context.Context, compute *ec2.Service, agent *vm.Agent, id fsm.InstanceID, restart bool) error {
+// giveAway moves an instance. If it cannot move while it runs, a drain with --stop has it shut down, and it starts on the other node.
+func (n *Node) giveAway(ctx context.Context, compute *ec2.Service, agent *vm.Agent, id fsm.InstanceID, self fsm.Member) error {
+	restart := self.Instances == fsm.InstancesLeave
 	_, to, err := compute.MoveTarget(ctx, id, "")
 	if err == nil {
 		if _, err = agent.Move(ctx, id, to, func(vm.Moving) {}); errors.Is(err, vm.ErrImmovable) && restart {
@@ -86,10 +120,13 @@ func (n *Node) giveAway(ctx context.Context, compute *ec2.Service, agent *vm.Age
 	switch {
 	case err == nil, errors.Is(err, fsm.ErrNotFound), errors.Is(err, vm.ErrNotRunning), errors.Is(err, vm.ErrNotHere), ctx.Err() != nil:
 		return nil // it is gone, or will be looked at again
-	case errors.Is(err, ec2.ErrNoTarget), errors.Is(err, vm.ErrImmovable):
-		n.leaving.note(id, err.Error())
+	case errors.Is(err, ec2.ErrNoTarget):
+		n.leaving.note(id, failedMove{why: err.Error(), order: self.Rev})
 		return nil
 	}
-	n.leaving.note(id, err.Error())
+	n.leaving.note(id, failedMove{err.Error(), self.Rev, time.Now().Add(moveBackoff)})
+	if errors.Is(err, vm.ErrImmovable) {
+		return nil
+	}
 	return fmt.Errorf("%s: %w", id, err)
 }

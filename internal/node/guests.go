@@ -142,6 +142,7 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 
 		Node: n.cfg.Node, Dir: n.dir.path("vm"), RunDir: n.cfg.runDir(n.dir), Control: n.control,
 		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: agents{n}, Wrap: wrap, GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
+		Baseline: func() string { return n.tuning.Load().CPUBaseline },
 	})
 	if err != nil {
 		return nil, fmt.Errorf("instances: %w", err)

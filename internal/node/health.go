@@ -15,7 +15,7 @@ import (
 
 // ownHealth lists the troubles of this node. It never waits for a disk.
 func (n *Node) ownHealth() admin.NodeHealth {
-	out := admin.NodeHealth{Node: n.cfg.Node, Stays: n.leaving.reasons()}
+	out := admin.NodeHealth{Node: n.cfg.Node, Stays: n.stayReasons()}
 	add := func(t admin.Trouble) { out.Troubles = append(out.Troubles, t) }
 	hangs := false
 	if store := n.blobs.store.Load(); store != nil {

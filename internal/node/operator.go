@@ -25,7 +25,8 @@ func (n *Node) newOperators() *operator.Service {
 		Cluster: n.cfg.ClusterID, CA: n.trusted, Region: n.cfg.Region, JoinCommand: func(token string) string { return joinCommand(n.cfg, token) },
 		Control: patient{n.control, n}, Groups: groups, Registry: n.registry, Sealer: n.box,
 		Nodes: peers{n}, Self: self{n}, Blobs: blobs{n}, Trail: n.trail, Providers: n.who.users, Keys: n.keys, Tenants: n.tenants, Events: n.events.credentials, Dial: n.connect, Move: n.moveInstance,
-		Trace: n.trace, TestTarget: n.notify.test, Replication: replication{n}, VolumeLogs: n.logCare,
+		LacksBaseline: n.lacksBaseline,
+		Trace:         n.trace, TestTarget: n.notify.test, Replication: replication{n}, VolumeLogs: n.logCare,
 		Backups: backups{n}, Recovery: recovery{n}, KeyRing: keyRing{n},
 		Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 	})

@@ -113,6 +113,8 @@ type Config struct {
 	Providers Providers
 	Keys      Keys                             // nil: nothing is told of keys
 	Tenants   func() (Compute, Objects, error) // the services that hold accounts' resources; an error until they run
+	// LacksBaseline returns why the guests of a node cannot have a CPU baseline, or "".
+	LacksBaseline func(ctx context.Context, node fsm.NodeID, baseline string) (string, error)
 	// Move has a running instance go on on another node. tell gets how much of it has been copied, in percent. pause is how long the guest stood
 	// still, in ms.
 	Move   func(ctx context.Context, i fsm.Instance, to fsm.NodeCapacity, tell func(percent int)) (pause int64, err error)

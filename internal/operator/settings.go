@@ -49,6 +49,9 @@ func (o *Operator) ChangeSettings(ctx context.Context, values []admin.Setting) (
 			return admin.Settings{}, err
 		}
 	}
+	if err := o.checkBaseline(short, values); err != nil {
+		return admin.Settings{}, err
+	}
 	err := o.operate(short, "", "ChangeSettings", map[string]any{"keys": keys}, func(ctx context.Context) error {
 		return o.cfg.Registry.Tune(ctx, func(t *cluster.Tuning) (err error) {
 			for _, s := range values {

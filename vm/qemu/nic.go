@@ -3,6 +3,8 @@ package qemu
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -13,6 +15,8 @@ type NIC struct {
 	MAC  string
 	MTU  int
 	Bus  string // id of the hot-plug port that it has already; empty: that of Port
+
+	Offloads Offloads // those that an incoming guest has; nil: the Spec's
 }
 
 // MaxNICs is the maximum number of network interfaces of a guest.
@@ -51,10 +55,14 @@ func (s Spec) addNICPorts(a *args) {
 
 // addNICs adds the interfaces, whose taps are the file descriptors from tapFD on.
 func (s Spec) addNICs(a *args) {
+	for _, name := range slices.Sorted(maps.Keys(s.Offloads)) {
+		a.add("-global", "virtio-net-pci."+name+"="+OnOff(s.Offloads[name]))
+	}
 	for i, n := range s.NICs {
 		if i == 0 {
 			a.add("-netdev", fmt.Sprintf("tap,id=net0,fd=%d,vhost=off", tapFD))
-			a.add("-device", fmt.Sprintf("virtio-net-pci,id=%s,netdev=net0,mac=%s,host_mtu=%d,romfile=,bus=pcie.0,addr=0x3", PrimaryNIC, n.MAC, n.MTU))
+			a.add("-device", fmt.Sprintf("virtio-net-pci,id=%s,netdev=net0,mac=%s,host_mtu=%d,romfile=,bus=pcie.0,addr=0x3%s",
+				PrimaryNIC, n.MAC, n.MTU, options(n.Offloads.properties())))
 			continue
 		}
 		a.add("-netdev", fmt.Sprintf("tap,id=%s,fd=%d,vhost=off", n.Name, tapFD+i))
@@ -69,9 +77,13 @@ func (n NIC) Backend(file string) map[string]any {
 
 // Device returns the arguments of device_add for an interface in the hot-plug port with the id.
 func (n NIC) Device(port string) map[string]any {
-	return map[string]any{
+	device := map[string]any{
 		"driver": "virtio-net-pci", "id": n.Name, "netdev": n.Name, "bus": port, "mac": n.MAC, "host_mtu": n.MTU, "romfile": "", "disable-legacy": "on",
 	}
+	for name, on := range n.Offloads {
+		device[name] = on
+	}
+	return device
 }
 
 // PortFor chooses the hot-plug port of a new interface from those that are free: the port that NICPorts has given to it, or else any. A

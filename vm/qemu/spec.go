@@ -60,6 +60,8 @@ type Spec struct {
 	Arch     string // X86, ARM
 	Accel    string // KVM, TCG
 	VCPUs    int
+	CPU      CPU
+	Offloads Offloads // of interfaces that name none, including hot-plugged ones
 	Memory   int64    // MiB
 	Firmware Firmware // empty: SeaBIOS
 	Disks    []Disk   // the guest boots from the first
@@ -124,7 +126,7 @@ func (s Spec) Args() ([]string, error) {
 	a.add("-chardev", fmt.Sprintf("socket,id=qmp,fd=%d,server=on,wait=off", qmpFD))
 	a.add("-mon", "chardev=qmp,mode=control")
 	if s.Incoming {
-		a.add("-incoming", "defer")
+		a.add("-incoming", "defer", "-S") // the guest stays paused until the instance belongs to this node
 	}
 	return a, nil
 }
@@ -187,15 +189,12 @@ func (s Spec) machine(a *args) {
 	}
 	a.add("-machine", machine)
 	if s.Accel == KVM {
-		a.add("-accel", "kvm", "-cpu", "host")
+		a.add("-accel", "kvm")
 	} else {
-		cpu := armCPU
-		if s.Arch == X86 {
-			cpu = "max,la57=off" // with 5-level page tables, QEMU 7.2 makes Linux 6.12 crash when it loads modules
-		}
 		// By default, TCG's translation cache grows to a gigabyte in each guest.
-		a.add("-accel", "tcg,thread=multi,tb-size=256", "-cpu", cpu)
+		a.add("-accel", "tcg,thread=multi,tb-size=256")
 	}
+	a.add("-cpu", s.cpu())
 	a.add("-smp", fmt.Sprintf("%d,sockets=1,cores=%d,threads=1", s.VCPUs, s.VCPUs))
 	a.add("-m", "size="+strconv.FormatInt(s.Memory, 10)+"M")
 	if s.Arch == X86 {

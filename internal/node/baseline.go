@@ -1,0 +1,24 @@
+package node
+
+import (
+	"context"
+	"net/http"
+
+	"hive/fsm"
+)
+
+// lacksBaseline returns why the guests of a node cannot have a CPU baseline, or "" if they can.
+func (n *Node) lacksBaseline(ctx context.Context, node fsm.NodeID, baseline string) (reason string, err error) {
+	err = n.getJSON(ctx, "https://"+string(node)+"/cpu-baseline/"+baseline, &reason)
+	return reason, err
+}
+
+func (n *Node) serveBaseline(w http.ResponseWriter, r *http.Request) {
+	reason := ""
+	if agent := n.guests.agent.Load(); agent != nil {
+		if err := agent.CheckBaseline(r.Context(), r.PathValue("name")); err != nil {
+			reason = err.Error()
+		}
+	}
+	n.sendJSON(w, reason)
+}
