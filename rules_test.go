@@ -188,6 +188,8 @@ var rooms = []room{
 		"a cipher and its key"},
 	{"hive/internal/keystore", "hive/fsm hive/internal/seal", "",
 		"keys of data at rest for any service: it encrypts no data and knows no service"},
+	{"hive/internal/lease", "hive/fsm hive/net/dataplane", "golang.org/x/sys/...",
+		"the leases of guests, for the daemon and for a process without Raft"},
 	{"hive/internal/carry", "", "",
 		"bytes between two connections, for any room"},
 	{"hive/internal/pagetoken", "", "",

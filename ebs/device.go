@@ -9,6 +9,7 @@ import (
 
 	"hive/ebs/nbd"
 	"hive/ebs/qlog"
+	"hive/fsm"
 	"hive/internal/vfs"
 )
 
@@ -40,16 +41,16 @@ func errnoOf(err error) error {
 func (d device) Size() int64 { return d.v.size.Load() }
 
 // held returns nil while this node may answer reads.
-func (c *Config) held() <-chan struct{} {
+func (c *Config) held(id fsm.VolumeID) <-chan struct{} {
 	if c.Held == nil {
 		return nil
 	}
-	return c.Held()
+	return c.Held(id)
 }
 
 // hold waits until this node may answer reads. While it is cut off, another node may already write to the volume.
 func (v *volume) hold(ctx context.Context) error {
-	for again := v.cfg.held(); again != nil; again = v.cfg.held() {
+	for again := v.cfg.held(v.id); again != nil; again = v.cfg.held(v.id) {
 		select {
 		case <-again:
 		case <-v.dead:
@@ -100,7 +101,7 @@ func (d device) Extents(ctx context.Context, off, n int64, yield func(length int
 
 // TryRead reads from the cache. It returns false if the cache does not have everything.
 func (d device) TryRead(p []byte, off int64) bool {
-	if d.v.cfg.held() != nil || !d.v.tryRead(p, off) {
+	if d.v.cfg.held(d.v.id) != nil || !d.v.tryRead(p, off) {
 		return false
 	}
 	d.v.countRead(len(p))

@@ -83,7 +83,7 @@ type Config struct {
 	Client  *http.Client                                                               // for the internal HTTP API
 	Dial    func(ctx context.Context, node fsm.NodeID, proto string) (net.Conn, error) // connects to a node's cluster port
 	Alive   func(fsm.NodeID) bool                                                      // gossip's view; nil: all nodes are alive
-	Held    func() <-chan struct{}                                                     // nil while this node may answer reads, otherwise closed when it may again; a nil function: it always may
+	Held    func(fsm.VolumeID) <-chan struct{}                                         // nil while this node may answer reads, otherwise closed when it may again; a nil function: it always may
 	Leader  func() bool                                                                // reports whether this node leads the control group; nil: never
 	User    func(fsm.InstanceID) int                                                   // the user who may open an instance's volumes, besides root; nil: nobody
 	Keys    Keys                                                                       // nil: encrypted volumes do not open

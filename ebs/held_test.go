@@ -2,6 +2,7 @@ package ebs
 
 import (
 	"bytes"
+	"hive/fsm"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +13,8 @@ type lease struct {
 	mu    sync.Mutex
 	ended chan struct{} // nil while the node has it
 }
+
+func (l *lease) heldFor(fsm.VolumeID) <-chan struct{} { return l.held() }
 
 func (l *lease) held() <-chan struct{} {
 	l.mu.Lock()
@@ -34,7 +37,7 @@ func (l *lease) renew() {
 
 func TestANodeThatIsCutOffAnswersNoReads(t *testing.T) {
 	l := &lease{}
-	r := newRig(t, 1, func(c *Config) { c.Held = l.held })
+	r := newRig(t, 1, func(c *Config) { c.Held = l.heldFor })
 	e, _ := r.attach(r.volume(1, ""), "n-a")
 	c := connect(t, e)
 	c.write(0, pattern(1, 4096)) // it is in the cache

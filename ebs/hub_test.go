@@ -72,7 +72,7 @@ func newSharedRig(t *testing.T) *sharedRig {
 	}
 	r.rig = newRig(t, 3, func(c *Config) {
 		self, dial := c.Node, c.Dial
-		c.Held = r.leases[self].held
+		c.Held = r.leases[self].heldFor
 		c.Dial = func(ctx context.Context, node fsm.NodeID, proto string) (net.Conn, error) {
 			if r.cuts[self].held() != nil || r.cuts[node].held() != nil {
 				return nil, errors.New("no route to host")

@@ -37,6 +37,8 @@ type NodeInfo struct {
 	Zone       string
 	Caps       []string
 	Alive      bool
+	Unleased   bool           // it cannot renew its lease
+	NoGuests   string         // why it runs no instances in spite of its capabilities
 	VCPUs      int            // that instances can have
 	MemoryMiB  int64          // that instances can have
 	Archs      []string       // that its guests can have; none means x86_64 alone
@@ -46,7 +48,7 @@ type NodeInfo struct {
 }
 
 // hosts tells whether instances can be started on the node.
-func (n NodeInfo) hosts() bool { return n.Alive && slices.Contains(n.Caps, CapEC2) }
+func (n NodeInfo) hosts() bool { return n.Alive && n.NoGuests == "" && slices.Contains(n.Caps, CapEC2) }
 
 // runs tells whether the node's guests can have an architecture.
 func (n NodeInfo) runs(arch string) bool {
@@ -90,6 +92,10 @@ var ErrNoScreen = errors.New("the instance has no screen")
 
 // Config is what a Service needs.
 type Config struct {
+	Witnesses Witnesses
+	// Monotonic measures leases, and never jumps. The default is Clock, for tests.
+	Monotonic func() time.Time
+
 	Region  string
 	Node    fsm.NodeID // this one
 	Control Group
@@ -169,6 +175,9 @@ func New(cfg Config) *Service {
 		Upgraded: cfg.Upgraded, Trace: cfg.Trace, ClosedDefaultVPC: cfg.ClosedDefaultVPC,
 	})
 	cfg.Control = inTime{core.Control, cfg.Control}
+	if cfg.Monotonic == nil {
+		cfg.Monotonic = cfg.Clock
+	}
 	if cfg.NodeLostAfter == 0 {
 		cfg.NodeLostAfter = time.Minute
 	}

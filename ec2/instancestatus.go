@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -34,6 +35,9 @@ type statusRow struct {
 	zone  string // its zone's id
 }
 
+// attends reports whether the node acts for its instances.
+func (n NodeInfo) attends(v *fsm.View) bool { return n.Alive && !n.Unleased && !fsm.IsAbsent(v, n.ID) }
+
 // since is when one of the events was first seen since the guest began; 0: not.
 func (r statusRow) since(codes ...string) int64 {
 	for _, e := range r.Events {
@@ -42,6 +46,11 @@ func (r statusRow) since(codes ...string) int64 {
 		}
 	}
 	return 0
+}
+
+// impairedSince is when the instance itself began to fail its check; 0: it does not.
+func (r statusRow) impairedSince() int64 {
+	return cmp.Or(r.since(eventPanic, eventBlock), r.UnreachableSince())
 }
 
 // state is a status in the words of EC2: of a check that holds only while the instance runs.
@@ -63,7 +72,7 @@ func (r statusRow) guest() types.SummaryStatus {
 	if r.State == fsm.InstanceRunning && !r.alive {
 		return types.SummaryStatusInsufficientData
 	}
-	return r.state(r.since(eventPanic, eventBlock) != 0)
+	return r.state(r.impairedSince() != 0)
 }
 
 // storage is how the instance's volumes are.
@@ -123,7 +132,7 @@ func (s *Service) DescribeInstanceStatus(ctx context.Context, c *principal.Calle
 			var out []statusRow
 			for _, r := range all {
 				if r.State == fsm.InstanceRunning || aws.ToBool(in.IncludeAllInstances) {
-					out = append(out, statusRow{r.Instance, s.node(r.Node).Alive, s.ZoneID(r.Zone)})
+					out = append(out, statusRow{r.Instance, s.node(r.Node).attends(v), s.ZoneID(r.Zone)})
 				}
 			}
 			return out, err
@@ -142,7 +151,7 @@ func (s *Service) DescribeInstanceStatus(ctx context.Context, c *principal.Calle
 func (r statusRow) out() types.InstanceStatus {
 	out := types.InstanceStatus{
 		AvailabilityZone: aws.String(r.Zone), AvailabilityZoneId: aws.String(r.zone), InstanceId: aws.String(string(r.ID)), InstanceState: stateOut(r.State),
-		Events: []types.InstanceStatusEvent{}, InstanceStatus: summary(r.guest(), r.since(eventPanic, eventBlock)),
+		Events: []types.InstanceStatusEvent{}, InstanceStatus: summary(r.guest(), r.impairedSince()),
 		SystemStatus: summary(r.system(), 0),
 	}
 	if status := r.storage(); status != types.SummaryStatusNotApplicable {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -27,19 +28,25 @@ type lostNodes struct {
 	met    map[fsm.NodeID]bool       // they were alive at some time since this process began
 	absent map[fsm.NodeID]absent     // those whose absence is recorded, and those that are members no more
 	stuck  map[fsm.InstanceID]string // why instances could not start on another node, as the log has it
+
+	unleased map[fsm.NodeID]time.Time // see noteUnleased
 }
 
 // absent is a node that is counted as absent, and since when this node has known of that.
 type absent struct {
 	fsm.HostLease
-	since time.Time
+	since    time.Time
+	refusing map[fsm.NodeID]time.Time // since when each witness is known to have applied the revocation
 }
 
 // left returns how long the node may still act for its instances.
 func (a absent) left(now time.Time) time.Duration { return a.Lasts() - now.Sub(a.since) }
 
 func newLostNodes() *lostNodes {
-	return &lostNodes{map[fsm.NodeID]time.Time{}, map[fsm.NodeID]bool{}, map[fsm.NodeID]absent{}, map[fsm.InstanceID]string{}}
+	return &lostNodes{
+		dead: map[fsm.NodeID]time.Time{}, met: map[fsm.NodeID]bool{}, absent: map[fsm.NodeID]absent{},
+		stuck: map[fsm.InstanceID]string{},
+	}
 }
 
 // followNodes has the instances of lost nodes start on others, until ctx ends.
@@ -77,20 +84,27 @@ func (s *Service) careForLost(ctx context.Context, lost *lostNodes) (next time.D
 		}
 	}
 	leads := s.cfg.Leader()
+	s.noteUnleased(lost, leads)
 	if leads {
 		err = s.settle(ctx, func(v *fsm.View) (out []fsm.Command) {
 			out, next = s.absences(v, lost)
-			return out
+			return append(out, s.revocations(v, lost)...)
 		})
 	}
 	var over []absent
 	err = errors.Join(err, s.Control.View(func(v *fsm.View) error {
-		over = append(lost.count(v, s.Clock()), s.longDead(v, lost)...)
+		over = append(lost.count(v, s.cfg.Monotonic()), s.longDead(v, lost)...)
 		return nil
 	}))
 	for _, a := range lost.absent {
-		if left := a.left(s.Clock()); left > 0 && (next == 0 || left < next) {
+		if left := a.left(s.cfg.Monotonic()); left > 0 && (next == 0 || left < next) {
 			next = left
+		}
+		if leads {
+			pending, failed := s.confirmRevocation(ctx, a)
+			if err = errors.Join(err, failed); pending && (next == 0 || witnessEvery < next) {
+				next = witnessEvery
+			}
 		}
 	}
 	if !leads || len(over) == 0 {
@@ -105,14 +119,21 @@ func (s *Service) careForLost(ctx context.Context, lost *lostNodes) (next time.D
 	return next, errors.Join(err, s.settle(ctx, func(v *fsm.View) []fsm.Command { return s.endings(v, over) }))
 }
 
-// absences counts dead nodes that serve guests as absent. next is how long it is until the next one.
+// absences counts nodes that serve guests as absent if they are dead or cannot renew their lease.
+// next is how long it is until the next one.
 func (s *Service) absences(v *fsm.View, lost *lostNodes) (out []fsm.Command, next time.Duration) {
-	for node, since := range lost.dead {
+	away := maps.Clone(lost.dead)
+	for node, since := range lost.unleased {
+		if s.cfg.Monotonic().Sub(since) >= fsm.LeaseTime {
+			away[node], lost.unleased[node] = since, s.cfg.Monotonic() // gossip may lag behind its return
+		}
+	}
+	for node, since := range away {
 		lease, promised := fsm.HostLeases.Get(v, node)
 		if !promised || lease.Absent || !servesGuests(v, node) {
 			continue
 		}
-		if left := bootPatience - s.Clock().Sub(since); !lost.met[node] && left > 0 {
+		if left := bootPatience - s.cfg.Monotonic().Sub(since); !lost.met[node] && left > 0 {
 			if next == 0 || left < next {
 				next = left
 			}
@@ -166,12 +187,12 @@ func (l *lostNodes) count(v *fsm.View, now time.Time) (over []absent) {
 		}
 	}
 	for node := range fsm.Instances.Values(v, fsm.ByNode) {
-		if id := fsm.NodeID(node); !fsm.Members.Has(v, id) { // the others have refused it since it was removed
+		if id := fsm.NodeID(node); !fsm.Members.Has(v, id) && !there[id].Absent { // the others have refused it since it was removed
 			there[id] = fsm.HostLease{Node: id}
 		}
 	}
 	for node := range fsm.Volumes.Values(v, fsm.ByNode) {
-		if id := fsm.NodeID(node); !fsm.Members.Has(v, id) && len(sharedBy(v, id)) > 0 {
+		if id := fsm.NodeID(node); !fsm.Members.Has(v, id) && !there[id].Absent && len(sharedBy(v, id)) > 0 {
 			there[id] = fsm.HostLease{Node: id}
 		}
 	}
@@ -183,7 +204,7 @@ func (l *lostNodes) count(v *fsm.View, now time.Time) (over []absent) {
 	for node, x := range there {
 		a, known := l.absent[node]
 		if !known {
-			a = absent{x, now}
+			a = absent{x, now, map[fsm.NodeID]time.Time{}}
 			l.absent[node] = a
 		}
 		if a.left(now) <= 0 {
@@ -197,8 +218,8 @@ func (l *lostNodes) count(v *fsm.View, now time.Time) (over []absent) {
 // long as they like, so only what others had asked of them is settled.
 func (s *Service) longDead(v *fsm.View, lost *lostNodes) (out []absent) {
 	for node, since := range lost.dead {
-		if s.Clock().Sub(since) >= s.cfg.NodeLostAfter && !fsm.HostLeases.Has(v, node) {
-			out = append(out, absent{fsm.HostLease{Node: node}, since})
+		if s.cfg.Monotonic().Sub(since) >= s.cfg.NodeLostAfter && !fsm.HostLeases.Has(v, node) {
+			out = append(out, absent{HostLease: fsm.HostLease{Node: node}, since: since})
 		}
 	}
 	return out
@@ -220,7 +241,8 @@ func (s *Service) rescue(ctx context.Context, from absent, stuck map[fsm.Instanc
 	var all []candidate
 	err := s.Control.View(func(v *fsm.View) error {
 		for _, i := range instancesOn(v, from.Node) {
-			if (i.State == fsm.InstancePending || i.State == fsm.InstanceRunning) && !i.StaysDown {
+			wanted := i.State == fsm.InstancePending || i.State == fsm.InstanceRunning
+			if wanted && !i.StaysDown && from.released(v, i.ID, s.cfg.Monotonic()) {
 				all = append(all, candidate{i, priority(v, i.ID)})
 			}
 		}
@@ -297,7 +319,7 @@ func (s *Service) noteLost(lost map[fsm.NodeID]time.Time) {
 			if alive[id] {
 				delete(lost, id)
 			} else if _, ok := lost[id]; !ok {
-				lost[id] = s.Clock()
+				lost[id] = s.cfg.Monotonic()
 			}
 		}
 		return nil
@@ -312,15 +334,19 @@ func (s *Service) noteLost(lost map[fsm.NodeID]time.Time) {
 // start elsewhere stays as it is: the node starts it again.
 func (s *Service) endings(v *fsm.View, lost []absent) (out []fsm.Command) {
 	for _, a := range lost {
-		out = append(out, s.endingsOn(v, string(a.Node))...)
+		if x, _ := fsm.HostLeases.Get(v, a.Node); x.Rev != a.Rev {
+			continue // it is back
+		}
+		fenced := func(id fsm.InstanceID) bool { return a.released(v, id, s.cfg.Monotonic()) }
+		out = append(out, s.endingsOn(v, string(a.Node), fenced)...)
 	}
 	return out
 }
 
-func (s *Service) endingsOn(v *fsm.View, node string) (out []fsm.Command) {
+func (s *Service) endingsOn(v *fsm.View, node string, fenced func(fsm.InstanceID) bool) (out []fsm.Command) {
 	failed := &fsm.Reason{Code: "Server.InternalError", Message: "Server.InternalError: the host was lost before the instance started"}
 	for _, i := range fsm.Instances.By(v, fsm.ByNode, node) {
-		if !i.Runs() {
+		if !i.Runs() || !fenced(i.ID) {
 			continue
 		}
 		end := &fsm.ObserveInstance{ID: i.ID, Boot: i.Boot, Now: s.Now()}

@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -60,8 +61,25 @@ func interfaceIDs(nics []fsm.Interface) (out []fsm.InterfaceID) {
 	return out
 }
 
+// errNoHost refuses instances in zones whose nodes all have a lasting reason to run none. No zones stands for all.
+func (s *Service) errNoHost(zones []string) (err error) {
+	for _, n := range s.cfg.Nodes() {
+		if !slices.Contains(n.Caps, CapEC2) || len(zones) > 0 && !slices.Contains(zones, n.Zone) {
+			continue
+		}
+		if n.NoGuests == "" {
+			return nil
+		}
+		err = errUnrunnable(fmt.Sprintf("in %s, %s, runs no instances because %s", n.Zone, n.ID, n.NoGuests))
+	}
+	return err
+}
+
 // errLacking refuses instances for which every node of their architecture lacks something, however empty it is.
 func (s *Service) errLacking(want demand) error {
+	if err := s.errNoHost(want.zones); err != nil {
+		return err
+	}
 	why := ""
 	for _, n := range s.cfg.Nodes() {
 		if !n.runs(want.arch) || !slices.Contains(n.Caps, CapEC2) {
@@ -74,6 +92,10 @@ func (s *Service) errLacking(want demand) error {
 	if why == "" {
 		return nil
 	}
+	return errUnrunnable(why)
+}
+
+func errUnrunnable(why string) error {
 	return base.Bad("Unsupported", "The requested configuration is currently not supported. Please check the documentation for supported configurations. No node can run it: one %s.", why)
 }
 

@@ -63,6 +63,8 @@ func (s *Service) unfit(v *fsm.View, i fsm.Instance, m fsm.Member, n NodeInfo, o
 		return "gets no new instances (hive node uncordon would change that)"
 	case !slices.Contains(n.Caps, CapEC2):
 		return "runs no instances"
+	case n.NoGuests != "":
+		return "runs no instances: " + n.NoGuests
 	case !n.runs(i.Arch):
 		return fmt.Sprintf("runs no guests of the architecture %s (on that node, hive config emulate=%s would permit them, and they would be slow)", i.Arch, i.Arch)
 	case lacks != "":

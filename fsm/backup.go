@@ -130,6 +130,11 @@ func (c *Refound) Record(w *Writer) {
 	for _, id := range keysOf(&w.View, &Members) {
 		dropMember(w, id)
 	}
+	for _, id := range keysOf(&w.View, &HostLeases) {
+		if x, _ := HostLeases.Get(&w.View, id); x.Terms != nil { // no guest of the old cluster is taken over
+			HostLeases.Delete(w, id)
+		}
+	}
 	for _, id := range keysOf(&w.View, &Tokens) {
 		Tokens.Delete(w, id)
 	}

@@ -2,7 +2,7 @@ package fsm
 
 import "time"
 
-// LeaseTime is how long a node acts for its instances without having seen the state anew.
+// LeaseTime is the default and the minimum of how long a node acts for its instances without having seen the state anew.
 const LeaseTime = 10 * time.Second
 
 // HostLease is the promise of a node to act for its instances only while it has seen, a short time ago, that the cluster does not count it as
@@ -14,17 +14,24 @@ type HostLease struct {
 	Absent bool   `cbor:"2,keyasint,omitempty"`
 	// For is how long the node may go on after its absence was recorded, in ms. A node that stops properly says so itself. 0: LeaseTime.
 	For int64 `cbor:"3,keyasint,omitempty"`
+	// Terms let single guests outlast the node's lease. They are nil before level 3.
+	Terms *LeaseTerms `cbor:"4,keyasint,omitempty"`
+	// Revoked tells the witnesses of an absent node's guests to grant no more leases.
+	Revoked bool `cbor:"5,keyasint,omitempty"`
 }
 
-// HostLeases has at most one record for each member.
+// HostLeases has at most one record for each member, and for each former member whose guests had witnesses.
 var HostLeases = Table[NodeID, HostLease]{Name: "host-lease"}
 
 // Lasts returns how long another node must wait, from when it has seen the absence, until the absent one certainly acts no more. Clocks need
 // only run at about the same speed.
 func (x HostLease) Lasts() time.Duration {
-	d := max(time.Duration(x.For)*time.Millisecond, LeaseTime)
+	d := max(time.Duration(x.For)*time.Millisecond, x.Terms.Duration())
 	return d + d/8
 }
+
+// GrantLasts is like Lasts, for a lease that a witness has granted.
+func (x HostLease) GrantLasts() time.Duration { return HostLease{Terms: x.Terms}.Lasts() }
 
 // IsAbsent reports whether the cluster counts a node as absent.
 func IsAbsent(v *View, node NodeID) bool {
@@ -49,6 +56,10 @@ func PresentMembers(v *View) map[NodeID]bool {
 // dropMember removes what the cluster has recorded of a node.
 func dropMember(w *Writer, node NodeID) {
 	Members.Delete(w, node)
+	if x, _ := HostLeases.Get(&w.View, node); x.Terms != nil && len(x.Terms.Witnesses) > 0 {
+		HostLeases.Put(w, node, HostLease{Node: node, Absent: true, Terms: x.Terms, Revoked: true}) // a takeover needs them
+		return
+	}
 	HostLeases.Delete(w, node)
 }
 

@@ -33,6 +33,11 @@ type Meta struct {
 	// SecureBoot are the architectures for which it has firmware with Secure Boot.
 	SecureBoot []string       `cbor:"18,keyasint,omitempty"`
 	GPUs       map[string]int `cbor:"19,keyasint,omitempty"` // how many it has for each family of instance types
+
+	// Unleased says that the node cannot renew the lease for its instances.
+	Unleased bool `cbor:"30,keyasint,omitempty"`
+	// NoGuests says in a few words why the node runs no instances although it has the capability.
+	NoGuests string `cbor:"31,keyasint,omitempty"`
 }
 
 const metaVersion = 1

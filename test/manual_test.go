@@ -263,6 +263,7 @@ func (r *reader) watched() {
 	}
 	r.run("hive instance why i-0123456789abcdef0", "i-0123456789abcdef0", id)
 	r.run("aws ec2 modify-instance-maintenance-options --instance-id i-… --auto-recovery disabled", "aws ec2", "hive aws ec2", "i-…", id)
+	r.run("hive cluster settings instances.cpu-baseline=x86-64-v3")
 	r.run("hive cluster settings instances.other-zones=true")
 	r.run("hive cluster settings instances.restart-after=10m")
 	_, err = r.sh("hive aws ec2 wait instance-running --instance-ids " + id)

@@ -98,6 +98,9 @@ type Config struct {
 
 	Unthrottled func() bool // whether volumes may exceed the performance of their type; nil: never
 
+	// Reach probes the primary interface of a guest, and counts the packets that came from it. nil: no probes.
+	Reach func(fsm.InstanceID) (replied bool, sent uint64, err error)
+
 	StopTimeout      time.Duration // from the power button to the kill, for a stop or a reboot; default 1 minute
 	TerminateTimeout time.Duration // the same for a termination; default 3 s
 	LaunchTimeout    time.Duration // how long a launch is retried; default 2 minutes

@@ -33,6 +33,7 @@ type guest struct {
 	proc    *qemu.Process // nil: no process is known
 	tpm     *qemu.Process // swtpm, if this daemon has started it
 	ending  ending
+	check   statusCheck
 	arrival *arrival // nil: the guest is not on its way here
 	unplugs map[fsm.VolumeID]*unplug
 	limited map[fsm.VolumeID]limited // what this daemon has seen or set
@@ -229,7 +230,7 @@ func (g *guest) step(ctx context.Context) (wait time.Duration, done bool, err er
 	if openErr != nil {
 		wait = sooner(wait, retry)
 	}
-	return wait, false, errors.Join(openErr, err)
+	return wait, false, errors.Join(openErr, err, g.checkStatus(ctx, r))
 }
 
 // reopen opens the volumes of an adopted guest. Until then the guest's I/O waits, which also blocks its shutdown. A
@@ -267,6 +268,7 @@ func (g *guest) tend(ctx context.Context, r record) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
+	g.check.status = status
 	if status == leaving || status == paused || status == stayed { // the daemon that was moving it has ended
 		return soon, g.comeBack(ctx)
 	}
@@ -331,6 +333,7 @@ func (g *guest) adopt() error {
 	}
 	mark := proc.Mark()
 	st.Process, g.st, g.proc = &mark, st, proc
+	g.check.sent = new(uint64) // whatever is on the tap came from this boot
 	g.log.Info("adopted a running guest", "pid", mark.PID)
 	return g.save()
 }
@@ -400,6 +403,7 @@ func (g *guest) close(ctx context.Context) error {
 		}
 	}
 	g.ending, g.unplugs, g.leaving, g.placed = ending{}, nil, nil, false
+	g.check = statusCheck{}
 	g.set("")
 	return nil
 }

@@ -50,6 +50,26 @@ func KillAll(ctx context.Context, dir string) error {
 	return errors.Join(errs...)
 }
 
+// AnyRunning reports whether a guest of an agent with this Dir may have a process.
+func AnyRunning(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		var st state
+		raw, err := os.ReadFile(filepath.Join(dir, e.Name(), stateFile))
+		if err != nil || json.Unmarshal(raw, &st) != nil || st.Process == nil {
+			continue
+		}
+		p, err := qemu.Open(*st.Process)
+		if err == nil {
+			p.Close() //nolint:errcheck // only inspected
+		}
+		if !errors.Is(err, qemu.ErrGone) {
+			return true
+		}
+	}
+	return err != nil && !errors.Is(err, fs.ErrNotExist)
+}
+
 // find opens the process of the mark. It uses the pid file if the daemon was killed before it wrote the mark.
 func find(mark *qemu.Mark, pidFile string) (*qemu.Process, error) {
 	if mark != nil {

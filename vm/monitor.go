@@ -112,6 +112,8 @@ func (g *guest) heard(ctx context.Context, e qmp.Event) {
 	switch e.Name {
 	case "DEVICE_DELETED":
 		g.dropLeftOver(ctx, data.Device)
+	case "RESET":
+		g.check = statusCheck{}
 	case "GUEST_PANICKED":
 		g.record(ctx, e, "the guest's kernel has panicked")
 	case "BLOCK_IO_ERROR":

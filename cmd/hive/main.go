@@ -92,7 +92,7 @@ Every command takes --help and --output json.`,
 			diskCommand(),
 			devCommand(), awsCommand(), s3Command(), imageCommand(),
 			replicationCommand(), replicationTargetCommand(), backupCommand(),
-			completionCommand(), versionCommand(), execGuestCommand(),
+			completionCommand(), versionCommand(), execGuestCommand(), keepLeasesCommand(),
 		},
 	}
 	app.Commands = append(app.Commands, buildCommands()...)

@@ -18,8 +18,9 @@ func settingsCommand() *cli.Command {
   audit.days=90                    how long audit events are kept
   audit.keep=50000                 how many of an account
   instances.cpu-baseline=x86-64-v3 the CPU features of guests that start from now on, so that they migrate anywhere
+  instances.lease=30s              how long guests outlast a network outage; a failover takes as much longer
   instances.other-zones=true       instances of a lost node may start in other zones if their own has no room
-  instances.restart-after=10m      how long a node that was stopped may be away before its instances start on others
+  instances.restart-after=10m      how long the daemon of a node may be away before its instances start on others
   nats.url=nats://HOST:4222        a NATS of your own that gets the events instead of the cluster's
   network.driver=openvswitch       what connects instances that start from now on, instead of the kernel alone
   network.encrypted=true           encrypt the traffic of instances between nodes

@@ -39,6 +39,8 @@ type Status struct {
 	Backlogs map[string]Backlog `json:"notification_backlogs,omitempty"`
 	// Untold is how many changes were never compared with the notifications that buckets ask for.
 	Untold uint64 `json:"untold_changes,omitempty"`
+	// Absent has the instances that are still on absent nodes.
+	Absent []AbsentGuests `json:"absent_guests,omitempty"`
 	// VolumeLogs is nil if every volume's log is where it should be.
 	VolumeLogs *VolumeLogs `json:"volume_logs,omitempty"`
 	// Rotating are the kinds of keys that nodes are replacing.

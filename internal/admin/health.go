@@ -54,6 +54,9 @@ const (
 	TroubleQuarantine = "quarantine"   // a worker panicked on Resource and skips it; the node has Total of these
 	TroublePanic      = "worker-panic" // Worker has panicked Count times, last at Since
 
+	// TroubleLease says that the node cannot renew its lease. Instances are fenced, of Total on the node.
+	TroubleLease = "lease"
+
 	// TroubleBare says that Peer does not encrypt the traffic of instances, or this node itself if there is no Peer.
 	TroubleBare = "not-encrypted"
 )
@@ -73,6 +76,16 @@ type Trouble struct {
 
 	Resource string `json:"resource,omitempty"` // kind and id of a quarantined resource
 	Worker   string `json:"worker,omitempty"`
+
+	Instances []fsm.InstanceID `json:"instance_ids,omitempty"`
+}
+
+// AbsentGuests are the instances that are still on an absent node.
+type AbsentGuests struct {
+	Node     fsm.NodeID       `json:"node_id"`
+	Fenced   []fsm.InstanceID `json:"fenced,omitempty"`   // or down with their host
+	Waiting  []fsm.InstanceID `json:"waiting,omitempty"`  // within instances.restart-after
+	Unfenced []fsm.InstanceID `json:"unfenced,omitempty"` // no other node may start them
 }
 
 // VolumeLogs counts the volumes whose logs get copies on other nodes.

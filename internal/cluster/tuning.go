@@ -45,10 +45,12 @@ type Tuning struct {
 	ReplicationRate int64 `json:"replication_rate,omitempty"`
 	// ReplaceAfter is how long a node must be dead before its copies of volumes' logs are replaced; 0: DefaultReplaceAfter.
 	ReplaceAfter time.Duration `json:"replace_after,omitempty"`
-	// RestartAfter is how long a node that was stopped may be away until its instances start on others; 0: DefaultRestartAfter.
+	// RestartAfter is how long the daemon of a node may be away until its instances start on others; 0: DefaultRestartAfter.
 	RestartAfter time.Duration `json:"restart_after,omitempty"`
 	// CPUBaseline is the microarchitecture level of x86_64 guests that start from now on; "": that of their host.
 	CPUBaseline string `json:"cpu_baseline,omitempty"`
+	// Lease is how long guests keep their network after their host was cut off; 0: fsm.LeaseTime.
+	Lease time.Duration `json:"lease,omitempty"`
 	// OtherZones has the instances of a lost node start in other zones if their own has no room.
 	OtherZones bool `json:"other_zones,omitempty"`
 	// PlacesAfter is how long a node may be dead until others get its places for objects. 0 means the default, and less than that never.
@@ -80,7 +82,7 @@ const DefaultRestartAfter = 2 * time.Minute
 
 // CheckInstanceSettings refuses settings for instances at which a member of an older version would stop.
 func (t Tuning) CheckInstanceSettings(v *fsm.View) error {
-	if t.CPUBaseline != "" && !fsm.LevelReached(v, 3) {
+	if (t.CPUBaseline != "" || t.Lease != 0) && !fsm.LevelReached(v, 3) {
 		return fmt.Errorf("%w: upgrade all nodes before you change this setting", fsm.ErrNewer)
 	}
 	return nil
@@ -105,7 +107,7 @@ func (t Tuning) Limit(service, op string) (Rate, bool) {
 // Settings returns all settings with their keys and values. "" means the default.
 func (t Tuning) Settings() [][2]string {
 	out := [][2]string{{"audit.days", number(int64(t.AuditDays))}, {"audit.keep", number(t.AuditKeep)},
-		{"instances.cpu-baseline", t.CPUBaseline},
+		{"instances.cpu-baseline", t.CPUBaseline}, {"instances.lease", duration(t.Lease)},
 		{"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)}, {"nats.url", t.NATSURL},
 		{"network.driver", driver(t.Switched)}, {"network.encrypted", yes(t.Encrypted)}, {"network.reachable", ranges(t.Reachable)}, {"placement.replace-after", patience(t.PlacesAfter)},
 		{"s3.acls", yes(t.PublicBuckets)}, {"s3.day", duration(t.LifecycleDay)}, {"s3.replication", number(t.ReplicationRate)}, {"sts.issuer", t.Issuer},
@@ -196,6 +198,14 @@ func (t *Tuning) Set(key, value string) error {
 		}
 		if t.CPUBaseline = value; value == "host" {
 			t.CPUBaseline = ""
+		}
+	case "instances.lease":
+		d, err := time.ParseDuration(cmp.Or(value, fsm.LeaseTime.String()))
+		if err != nil || d < fsm.LeaseTime || d > time.Hour {
+			return bad("a duration from 10s to 1h")
+		}
+		if t.Lease = d; d == fsm.LeaseTime {
+			t.Lease = 0
 		}
 	case "instances.other-zones":
 		if !slices.Contains([]string{"", "true", "false"}, value) {
@@ -290,7 +300,7 @@ func (t *Tuning) Set(key, value string) error {
 			t.ReplaceAfter = 0
 		}
 	default:
-		return fmt.Errorf("%w: there is no setting %q: audit.days, audit.keep, instances.cpu-baseline, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)
+		return fmt.Errorf("%w: there is no setting %q: audit.days, audit.keep, instances.cpu-baseline, instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)
 	}
 	return nil
 }

@@ -43,6 +43,7 @@ func Of(s admin.Status, now time.Time) []Problem {
 	d.tolerance()
 	d.repair()
 	d.volumeLogs()
+	d.absentGuests()
 	d.nodes()
 	d.notifications()
 	d.backups()

@@ -123,6 +123,8 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 		d.add(fmt.Sprintf("The address of %s has changed from %s.", node, t.Cause),
 			"The cluster uses the new address. Clients and DNS records may still have the old one.",
 			"Give the host a fixed address, run `hive config advertise=NEW-IP` there and restart the daemon.")
+	case admin.TroubleLease:
+		d.unleased(node, t)
 	case admin.TroubleBGP:
 		d.add(fmt.Sprintf("%s has no BGP session with %s.", node, t.Cause), "The router may not lead to the public addresses of instances there.",
 			"Look whether the router has the node as a neighbour with the same ASNs and password, and lets it reach TCP port 179.")

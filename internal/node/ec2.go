@@ -27,6 +27,8 @@ import (
 // openEC2 creates the services of the EC2 API and of the EBS direct APIs.
 func (n *Node) openEC2(volumes *ebs.Manager, objects *s3.Service) (*ec2.Service, *ec2.Direct) {
 	service := ec2.New(ec2.Config{
+		Witnesses: n.lease.witness, Monotonic: time.Now,
+
 		Region: n.cfg.Region, Node: n.cfg.Node, Control: everywhere{hopeful{n.control}}, Nodes: n.hosts, NodesChanged: n.gossip.Changed, OtherZones: func() bool { return n.tuning.Load().OtherZones }, Storage: volumes, Keys: n.keys, Console: n.console, Screen: n.screen, Interrupt: n.interrupt, Variables: n.variables,
 		Objects: objectReader{objects}.open, Unpack: image.Unpack, ToRaw: toRaw, Store: exportStore{objects, n.cfg.Region}, Blocks: snapshotBlocks{volumes}, FromRaw: image.FromRaw, Scratch: n.dir.path("scratch"), Room: n.scratchRoom, Leader: n.control.IsLeader,
 		Replicas: ebs.LogCopies, NodeLostAfter: nodeLostAfter, Stalled: stalledVolumes{n, volumes}.ask, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
@@ -54,6 +56,7 @@ func (n *Node) hosts() []ec2.NodeInfo {
 		out = append(out, ec2.NodeInfo{
 			ID: m.Node, Zone: m.Meta.Zone, Caps: caps, Alive: n.alive(m.Node), VCPUs: m.Meta.VCPUs, MemoryMiB: m.Meta.Guests, Archs: m.Meta.Archs,
 			TPM: m.Meta.TPM, SecureBoot: m.Meta.SecureBoot, GPUs: m.Meta.GPUs,
+			Unleased: m.Meta.Unleased, NoGuests: m.Meta.NoGuests,
 		})
 	}
 	return out

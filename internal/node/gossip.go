@@ -27,6 +27,9 @@ func (n *Node) openGossip(ctx context.Context) error {
 	if err != nil {
 		n.log.Warn("this node emulates no guests of an architecture that it should", "cause", err)
 	}
+	if n.guests.none = n.whyNoGuests(); n.guests.none != "" {
+		limits.VCPUs = 0 // for older versions, which do not read the reason
+	}
 	_, noTPM := swtpm.Find()
 	holds := n.emptyRoom()
 	n.gossip, err = gossip.New(gossip.Config{
@@ -36,6 +39,7 @@ func (n *Node) openGossip(ctx context.Context) error {
 			Addr: net.JoinHostPort(n.cfg.Advertise, ClusterPort), Caps: n.cfg.Caps, Version: Version, Zone: n.cfg.Zone,
 			Kinds: fsm.Vocabulary(), Level: fsm.Level, Era: n.cfg.Era, CPUs: runtime.NumCPU(), VCPUs: limits.VCPUs, Guests: limits.MemoryMiB, VXLAN: limits.VXLANPort,
 			Holds: holds, Disk: holds, Archs: archs, TPM: noTPM == nil, SecureBoot: qemu.SecureArchs(), GPUs: n.offerGPUs(),
+			NoGuests: n.guests.none,
 		},
 	})
 	return err

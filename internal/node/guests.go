@@ -36,6 +36,7 @@ type guests struct {
 	connects net.Listener          // connections from other nodes to instances' ports
 	logs     net.Listener          // connections from other nodes to replicas of volumes' logs
 	gpus     map[string][]string   // see offerGPUs; set before any service starts
+	none     string                // see whyNoGuests; set before any service starts
 	hubs     net.Listener          // connections from other nodes to the multi-attach volumes that this one owns
 
 	volumeCalls, instanceCalls lateHandler
@@ -116,15 +117,29 @@ func (c Config) runDir(dir Dir) string {
 	return "/run/hive-" + c.hostTag()
 }
 
+// whyNoGuests returns why this node cannot run instances, short enough for gossip, or "" if it can.
+func (n *Node) whyNoGuests() string {
+	for _, needed := range []string{cluster.CapEC2, cluster.CapVPC} {
+		if !slices.Contains(n.caps(), needed) {
+			return "it lacks the capability " + needed
+		}
+	}
+	err := dataplane.Possible()
+	if err == nil {
+		return ""
+	}
+	n.guests.noNet.Store(&err)
+	n.log.Warn("this node runs no instances, for it cannot make networks", "cause", err)
+	if os.Geteuid() != 0 {
+		return "its daemon does not run as root"
+	}
+	return "it cannot create networks (see hive doctor)"
+}
+
 // openInstances creates the agents of networks and instances, and returns the parts to run. It returns none if the
 // node lacks the capabilities or cannot create networks.
 func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *awsd.Server) ([]worker, error) {
-	if !slices.Contains(n.caps(), cluster.CapEC2) || !slices.Contains(n.caps(), cluster.CapVPC) {
-		return nil, nil
-	}
-	if err := dataplane.Possible(); err != nil {
-		n.guests.noNet.Store(&err)
-		n.log.Warn("this node runs no instances, for it cannot make networks", "cause", err)
+	if n.guests.none != "" {
 		return nil, nil
 	}
 	speaker := n.newSpeaker()
@@ -142,7 +157,7 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 
 		Node: n.cfg.Node, Dir: n.dir.path("vm"), RunDir: n.cfg.runDir(n.dir), Control: n.control,
 		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: agents{n}, Wrap: wrap, GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
-		Baseline: func() string { return n.tuning.Load().CPUBaseline },
+		Baseline: func() string { return n.tuning.Load().CPUBaseline }, Reach: network.Reach,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("instances: %w", err)
@@ -197,7 +212,7 @@ func ClearHost(ctx context.Context, dir string, log *slog.Logger) error {
 	if err := vm.KillAll(ctx, Dir(dir).path("vm")); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(cfg.runDir(Dir(dir))); err != nil {
+	if err := errors.Join(os.RemoveAll(cfg.runDir(Dir(dir))), os.RemoveAll(cfg.leaseDir())); err != nil {
 		return err
 	}
 	if dataplane.Possible() != nil {

@@ -44,6 +44,7 @@ func (n *Node) ownHealth() admin.NodeHealth {
 		}
 	}
 	out.Troubles = append(out.Troubles, n.addressTroubles()...)
+	out.Troubles = append(out.Troubles, n.lease.troubles()...)
 	out.BGP = n.bgpSessions()
 	for _, s := range out.BGP {
 		if !s.Up && n.clock.Now().Sub(s.Since) > bgpPatience {

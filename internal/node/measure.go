@@ -86,7 +86,8 @@ func (n *Node) checks(at time.Time) (out []points.Point) {
 	leads, members := n.control.IsLeader(), n.allMembers()
 	err := n.control.Recall(func(v *fsm.View) error {
 		for _, m := range members {
-			alive := m == n.cfg.Node || n.alive(m)
+			seen, _ := n.gossip.Member(m)
+			alive := (m == n.cfg.Node || n.alive(m)) && !seen.Meta.Unleased && !fsm.IsAbsent(v, m)
 			if m != n.cfg.Node && (alive || !leads) {
 				continue
 			}

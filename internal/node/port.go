@@ -81,6 +81,8 @@ func (n *Node) peerHandler() http.Handler {
 	mux.Handle("/shard/", http.HandlerFunc(n.blobs.ServeHTTP))
 	mux.Handle("/volume/", &n.guests.volumeCalls)
 	mux.Handle("/instance/", &n.guests.instanceCalls)
+	mux.HandleFunc("POST /leases", n.lease.witness.serveGrants)
+	mux.HandleFunc("GET /leases/{node}", n.lease.witness.serveApplied)
 	mux.HandleFunc("GET /cpu-baseline/{name}", n.serveBaseline)
 	mux.Handle("/points/", n.watch.points)
 	mux.HandleFunc("GET /digest/{group}", n.serveDigest)

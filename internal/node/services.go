@@ -93,6 +93,7 @@ func (n *Node) runServices(ctx context.Context) error {
 		failStop(volumes.Run),
 		failStop(func(ctx context.Context) error { return volumes.Serve(ctx, n.guests.logs) }),
 		restartable("volume-log-placement", n.keepLogs),
+		restartable("lease-witness", n.lease.witness.run),
 		restartable("ssh-signer", n.prepareSigner),
 		failStop(func(ctx context.Context) error { return volumes.ServeHubs(ctx, n.guests.hubs) }),
 	}

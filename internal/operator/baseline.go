@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"hive/fsm"
 	"hive/internal/admin"
 	"hive/internal/cluster"
+	"hive/internal/supervise"
 )
 
 // checkBaseline refuses a CPU baseline with which launches would fail on a live node.
@@ -35,7 +35,7 @@ func (o *Operator) checkBaseline(ctx context.Context, values []admin.Setting) er
 		return err
 	}
 	errs := make([]error, len(nodes))
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for i, node := range nodes {
 		work.Go(func() {
 			var reason string

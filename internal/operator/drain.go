@@ -249,6 +249,9 @@ func (o *Operator) forecastVolumes(effect *admin.Effect, node fsm.NodeID, force 
 	add := func(format string, args ...any) { effect.Lines = append(effect.Lines, fmt.Sprintf(format, args...)) }
 	if n := len(kept.Instances); n > 0 {
 		add("instances: %d on %s start anew on other nodes; `hive node drain %s --instances-only` moves them while they run", n, node, node)
+		if !o.cfg.Nodes.Alive(node) {
+			add("power the host of %s off first: its instances without auto-recovery are never fenced", node)
+		}
 	}
 	if kept.LogCopies > 0 {
 		add("volumes: %s has a copy of the logs of %d; other nodes get new ones", node, kept.LogCopies)

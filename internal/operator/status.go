@@ -33,6 +33,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	out.Level, out.InUse = fsm.Level, known.cluster.Level
 	out.Formed, out.TargetSize = known.cluster.Formed, known.cluster.TargetSize
 	out.Guests, out.Repair, out.Places = known.guests, known.repair, known.places
+	out.Absent = known.absent
 	out.Backlogs, out.Untold, out.VolumeLogs = known.backlogs, known.untold, known.logs
 	out.Backup, out.Rotating, out.Restored = known.backup, known.rotating, known.restored
 	for _, m := range known.members {
@@ -84,6 +85,7 @@ type knownState struct {
 	cluster fsm.Cluster
 	members []fsm.Member
 	guests  *admin.Guests
+	absent  []admin.AbsentGuests
 	repair  admin.Repair
 	places  *admin.Places
 	keys    []string // lost or damaged keys
@@ -108,7 +110,7 @@ func (s *Service) readState() (out knownState) {
 		if out.restored, err = restoredStatus(v, out.cluster); err != nil {
 			return err
 		}
-		out.guests = s.cfg.Self.Guests(v)
+		out.guests, out.absent = s.cfg.Self.Guests(v), absentGuests(v)
 		if plan := fsm.BackupPlanOf(v); plan.Every > 0 {
 			told := toldPlan(plan)
 			out.backup = &told

@@ -241,6 +241,7 @@ func (d *Dataplane) reconcile(look bool) error {
 	}
 	d.done = nil
 	errs := []error{unprepared}
+	d.lease.notePorts(want.Spaces)
 	names, whole := map[string]bool{}, len(want.Skipped) == 0
 	for _, id := range want.Skipped {
 		names[d.spaceName(id)] = true

@@ -34,6 +34,7 @@ type lease struct {
 	fw      *firewall  // nil: not opened
 	built   []byte     // what the table was made for; nil: unknown
 	claimed []netip.Addr
+	ports   map[fsm.InstanceID]Ports
 }
 
 // leaseElement is the one element of the set. Its value means nothing.
@@ -50,14 +51,18 @@ const (
 
 // Lease lets the traffic of this node's VPCs pass for d from now on, and no longer unless it is called again.
 func (d *Dataplane) Lease(last time.Duration) error {
+	until := time.Now().Add(last)
 	d.lease.mu.Lock()
 	defer d.lease.mu.Unlock()
-	if d.lease.port == 0 { // there is no network yet, and so nothing to pass
+	if d.lease.port == 0 { // there is no network yet, unless an earlier daemon has left one
+		if err := d.refreshLease(until, nil); !errors.Is(err, unix.ENOENT) {
+			return err
+		}
 		return nil
 	}
-	err := d.lease.extend(d, last)
+	err := d.lease.extend(d, until)
 	if err != nil { // somebody may have removed the table
-		err = d.lease.extend(d, last)
+		err = d.lease.extend(d, until)
 	}
 	if err != nil {
 		return fmt.Errorf("nft table %s: %w", d.leaseTable(), err)
@@ -118,7 +123,7 @@ func (l *lease) open(d *Dataplane) (err error) {
 }
 
 // extend renews the element, and makes the tables before if they are for something else.
-func (l *lease) extend(d *Dataplane, last time.Duration) error {
+func (l *lease) extend(d *Dataplane, until time.Time) error {
 	if err := l.open(d); err != nil {
 		return err
 	}
@@ -142,18 +147,16 @@ func (l *lease) extend(d *Dataplane, last time.Duration) error {
 	l.built = nil
 	for _, family := range []nftables.TableFamily{nftables.TableFamilyINet, nftables.TableFamilyARP} {
 		table := &nftables.Table{Name: d.leaseTable(), Family: family}
-		held := &nftables.Set{Table: table, Name: leaseSet, ID: 1, KeyType: nftables.TypeInteger, HasTimeout: true}
+		sets := leaseSetsOf(table)
 		if !renew {
 			l.fw.conn.AddTable(table) // the following deletion needs an existing table
 			l.fw.conn.DelTable(table)
 			l.fw.conn.AddTable(table)
-			if err := errors.Join(l.fw.conn.AddSet(held, nil), l.addLeaseRules(table, held, mac, d.leaseGroup())); err != nil {
+			if err := l.addLeaseRules(table, sets, mac, d.leaseGroup()); err != nil {
 				return err
 			}
-		} else {
-			l.fw.conn.FlushSet(held)
 		}
-		if err := l.fw.conn.SetAddElements(held, []nftables.SetElement{{Key: leaseElement, Timeout: last}}); err != nil {
+		if err := sets.fill(l.fw, until, nil); err != nil {
 			return err
 		}
 	}
@@ -186,13 +189,15 @@ func (l *lease) succeed(own string) error {
 func (l *lease) arrival() string { return fmt.Sprintf("arrive-%d", l.port) }
 
 // addLeaseRules adds what the kernel drops once the lease is over.
-func (l *lease) addLeaseRules(table *nftables.Table, held *nftables.Set, mac net.HardwareAddr, group uint32) error {
+func (l *lease) addLeaseRules(table *nftables.Table, sets leaseSets, mac net.HardwareAddr, group uint32) error {
 	claimed := &nftables.Set{Table: table, Name: claimedSet, ID: 2, KeyType: nftables.TypeIPAddr}
 	if table.Family == nftables.TableFamilyINet {
 		claimed.KeyType = nftables.TypeIP6Addr
 	}
-	if err := l.fw.conn.AddSet(claimed, nil); err != nil {
-		return err
+	for _, set := range []*nftables.Set{sets.held, sets.node, sets.granted, claimed} {
+		if err := l.fw.conn.AddSet(set, nil); err != nil {
+			return err
+		}
 	}
 	var elements []nftables.SetElement
 	for _, a := range l.claimed {
@@ -210,26 +215,24 @@ func (l *lease) addLeaseRules(table *nftables.Table, held *nftables.Set, mac net
 		c := l.fw.conn.AddChain(&nftables.Chain{
 			Table: table, Name: name, Type: nftables.ChainTypeFilter, Hooknum: &hook, Priority: nftables.ChainPriorityRef(-20), Policy: &accept,
 		})
-		for _, match := range rules {
-			l.fw.conn.AddRule(&nftables.Rule{Table: table, Chain: c, Exprs: append(match,
-				&expr.Immediate{Register: 1, Data: leaseElement},
-				&expr.Lookup{SourceRegister: 1, SetName: held.Name, SetID: held.ID, Invert: true},
-				&expr.Verdict{Kind: expr.VerdictDrop},
-			)})
+		for _, rule := range rules {
+			l.fw.conn.AddRule(&nftables.Rule{Table: table, Chain: c, Exprs: rule})
 		}
 	}
+	unheld := func(match ...[]expr.Any) []expr.Any { return append(slices.Concat(match...), dropUnless(sets.held)...) }
 	equals := func(load expr.Any, value []byte) []expr.Any {
 		return []expr.Any{load, &expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: value}}
 	}
-	among := func(load expr.Any) []expr.Any {
-		return []expr.Any{load, &expr.Lookup{SourceRegister: 1, SetName: claimed.Name, SetID: claimed.ID}}
+	ungranted := func(address expr.Any) []expr.Any {
+		isClaimed := &expr.Lookup{SourceRegister: 1, SetName: claimed.Name, SetID: claimed.ID}
+		return append([]expr.Any{address, isClaimed, address, notIn(sets.granted)}, dropUnless(sets.node)...)
 	}
 	part := func(base expr.PayloadBase, offset, length uint32) expr.Any {
 		return &expr.Payload{DestRegister: 1, Base: base, Offset: offset, Len: length}
 	}
 	if table.Family == nftables.TableFamilyARP {
 		answers := equals(part(expr.PayloadBaseNetworkHeader, 6, 2), []byte{0, 2})
-		chain("answer", arpOut, append(answers, among(part(expr.PayloadBaseNetworkHeader, 14, 4))...))
+		chain("answer", arpOut, append(answers, ungranted(part(expr.PayloadBaseNetworkHeader, 14, 4))...))
 		return nil
 	}
 	udp := func() []expr.Any {
@@ -248,15 +251,18 @@ func (l *lease) addLeaseRules(table *nftables.Table, held *nftables.Set, mac net
 	six := slices.Concat(
 		equals(&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: 1}, []byte{unix.IPPROTO_ICMPV6}),
 		equals(part(expr.PayloadBaseTransportHeader, 0, 1), []byte{neighbourSays}),
-		among(part(expr.PayloadBaseTransportHeader, 8, 16)),
+		ungranted(part(expr.PayloadBaseTransportHeader, 8, 16)),
 	)
-	chain(l.arrival(), unix.NF_INET_PRE_ROUTING, append(udp(), equals(part(expr.PayloadBaseTransportHeader, 2, 2), binary.BigEndian.AppendUint16(nil, l.port))...))
+	chain(l.arrival(), unix.NF_INET_PRE_ROUTING,
+		unheld(udp(), equals(part(expr.PayloadBaseTransportHeader, 2, 2), binary.BigEndian.AppendUint16(nil, l.port))))
 	// Nodes that share a host also share the address from which their tunnels send. The packet inside has the MAC that follows from the node's name,
 	// and the port is another one in each cluster on the host.
-	chain("leave", unix.NF_INET_LOCAL_OUT, slices.Concat(udp(), toPeers, equals(part(expr.PayloadBaseTransportHeader, innerSource, 6), mac)), six)
-	l.addWireRules(held, l.wire)
+	chain("leave", unix.NF_INET_LOCAL_OUT,
+		unheld(udp(), toPeers, equals(part(expr.PayloadBaseTransportHeader, innerSource, 6), mac)), six)
+	l.addWireRules(sets.held, l.wire)
 	chain("cross", unix.NF_INET_FORWARD,
-		equals(&expr.Meta{Key: expr.MetaKeyIIFGROUP, Register: 1}, links), equals(&expr.Meta{Key: expr.MetaKeyOIFGROUP, Register: 1}, links))
+		unheld(equals(&expr.Meta{Key: expr.MetaKeyIIFGROUP, Register: 1}, links)),
+		unheld(equals(&expr.Meta{Key: expr.MetaKeyOIFGROUP, Register: 1}, links)))
 	return nil
 }
 

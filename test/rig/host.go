@@ -38,6 +38,11 @@ func (c *Cluster) RemoveTables(ctx context.Context) error {
 		}
 		tags = append(tags, tag)
 	}
+	for _, tag := range tags {
+		if err := os.RemoveAll("/run/hive-lease-" + tag); err != nil {
+			return err
+		}
+	}
 	var script strings.Builder
 	for line := range strings.Lines(string(tables)) {
 		if slices.ContainsFunc(tags, func(tag string) bool { return strings.HasSuffix(line, "-"+tag+"\n") }) {

@@ -1,0 +1,24 @@
+package main
+
+import (
+	"log/slog"
+
+	"github.com/urfave/cli/v2"
+
+	"hive/internal/node"
+)
+
+// keepLeasesCommand is the lease keeper, which the daemon starts beside its guests.
+func keepLeasesCommand() *cli.Command {
+	return &cli.Command{
+		Name: "keep-leases", Hidden: true, SkipFlagParsing: true, ArgsUsage: "DIR DAEMON",
+		Usage: "keep the guests of a node connected while its daemon is away",
+		Action: func(c *cli.Context) error {
+			if err := arguments(c, 2, 2); err != nil {
+				return err
+			}
+			log := slog.New(slog.NewTextHandler(c.App.ErrWriter, nil))
+			return node.KeepLeases(c.Context, node.Dir(c.Args().First()), c.Args().Get(1), log)
+		},
+	}
+}
