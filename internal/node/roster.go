@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"hive/fsm"
 	"hive/internal/cluster"
+	"hive/internal/supervise"
 )
 
 // A node that the cluster has removed, or was recovered without, must not serve its old state. After a rotation it can
@@ -124,7 +124,7 @@ func (n *Node) checkRosters(ctx context.Context, addrs []string) (complete bool,
 	ctx, cancel := context.WithTimeout(ctx, rosterTimeout)
 	defer cancel()
 	var failed atomic.Bool
-	var work sync.WaitGroup
+	var work supervise.WaitGroup
 	for _, addr := range addrs {
 		work.Go(func() {
 			var roster cluster.Roster
