@@ -176,7 +176,7 @@ func (o JoinOptions) exchange(ctx context.Context, dir Dir, token cluster.JoinTo
 		ca: answer.CA, bundle: []byte(answer.Bundle),
 	})
 	if err == nil {
-		err = dir.writeJSON(fileRoster, savedRoster{Roster: cluster.Roster{
+		err = dir.writeRoster(savedRoster{Roster: cluster.Roster{
 			Cluster: token.Cluster, Era: answer.Era, Epoch: bundle.Epoch, Members: map[fsm.NodeID][]byte{self: keyHash},
 		}})
 	}

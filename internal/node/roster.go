@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"os"
 	"sync/atomic"
@@ -25,6 +26,17 @@ const fileRoster = "roster.json"
 type savedRoster struct {
 	cluster.Roster
 	Signed *cluster.SignedRoster `json:"signed"` // nil until the node has seen itself in its state
+	// Sum is the checksum of Roster. With a damaged key hash, a member would take itself for replaced and stop for good.
+	Sum uint32 `json:"crc32"`
+}
+
+func (r savedRoster) checksum() uint32 {
+	return crc32.ChecksumIEEE(fmt.Appendln(nil, r.Cluster, r.Era, r.Epoch, r.Members)) // fmt sorts maps
+}
+
+func (d Dir) writeRoster(r savedRoster) error {
+	r.Sum = r.checksum()
+	return d.writeJSON(fileRoster, r)
 }
 
 // standing is what a node knows about its own membership.
@@ -37,7 +49,8 @@ type standing struct {
 // epoch the node was a member.
 func (d Dir) loadRoster(cfg Config) *savedRoster {
 	var saved savedRoster
-	if err := d.readJSON(fileRoster, &saved); err == nil && saved.Cluster == cfg.ClusterID {
+	err := d.readJSON(fileRoster, &saved)
+	if err == nil && saved.Sum == saved.checksum() && saved.Cluster == cfg.ClusterID {
 		return &saved
 	}
 	known := cluster.Roster{Cluster: cfg.ClusterID, Era: cfg.Era}
@@ -99,7 +112,7 @@ func (n *Node) saveRoster() error {
 		return nil
 	}
 	n.standing.roster.Store(&next)
-	return n.dir.writeJSON(fileRoster, next)
+	return n.dir.writeRoster(next)
 }
 
 func (n *Node) serveRoster(w http.ResponseWriter, _ *http.Request) {

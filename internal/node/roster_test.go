@@ -136,6 +136,17 @@ func TestARemovedNodeStopsAndCanJoinAgain(t *testing.T) {
 		t.Fatalf("a join with the token of another cluster: %v", err)
 	}
 
+	// A damaged key hash in its own file does not evict a member.
+	removed.Stop()
+	intact := file(t, removed, "roster.json")
+	damaged := strings.Replace(intact, `"n-node3": "`, `"n-node3": "AAAA`, 1)
+	if err := os.WriteFile(removed.Dir+"/roster.json", []byte(damaged), 0o600); err != nil || damaged == intact {
+		t.Fatalf("the file was not changed: %v", err)
+	}
+	removed.Start()
+	removed.WaitServing()
+	c.AwaitVoters(t)
+
 	change := admin.Change{Action: admin.RemoveNode, Node: "n-node3", Force: true}
 	if err := first.Admin.Change(t.Context(), change, func(admin.Progress) {}); err != nil {
 		t.Fatal(err)
