@@ -152,6 +152,24 @@ func (d *Dataplane) restoreHostTable() error {
 	return fw.apply([]vpc.Ruleset{vpc.HostRules(d.host)})
 }
 
+// restoreLease brings back a deleted table of the lease with its end, so that a repair never reconnects a fenced node.
+func (d *Dataplane) restoreLease() error {
+	l := &d.lease
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.until.IsZero() || l.port == 0 {
+		return nil
+	}
+	if err := l.open(d); err != nil {
+		return err
+	}
+	if table, err := l.fw.find(); table != nil || err != nil {
+		return err
+	}
+	l.built = nil
+	return l.extend(d, l.until)
+}
+
 // watchTables triggers a check when one of the node's tables on the host is deleted, until ctx ends. This only
 // shortens the outage: isolation does not depend on it.
 func (d *Dataplane) watchTables(ctx context.Context) error {

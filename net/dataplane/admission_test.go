@@ -148,6 +148,19 @@ func TestGuestsReachNeitherHostNorLANWithoutTheHostsFirewall(t *testing.T) {
 	lan.awaits("after a restart", x.to("2001:db8:2::2"))
 }
 
+func TestARepairDoesNotReconnectAFencedNode(t *testing.T) {
+	_, n, x, lan := onlineGuest(t)
+	repair := func(lease time.Duration) {
+		must(t, n.Lease(lease))
+		n.paused(func() { command(t, n.from, "nft flush ruleset") })
+		must(t, n.reconcile(true))
+	}
+	repair(0)
+	lan.refuses("without a lease", x.to("203.0.113.2"))
+	repair(time.Hour)
+	lan.awaits("with a lease", x.to("203.0.113.2"))
+}
+
 func TestAnUplinkOfAnOlderVersionIsTakenOver(t *testing.T) {
 	w, n, x, lan := onlineGuest(t)
 	n.stop()

@@ -284,7 +284,7 @@ func (d *Dataplane) prepareHost(want vpc.State, look bool) error {
 		size, err = defaultConntrack, fmt.Errorf("size of the connection tracking table: %w", err)
 	}
 	d.conntrack, d.bridge.conntrack = size, size
-	return errors.Join(err, d.encrypt(look), d.admitTunnels(want, look))
+	return errors.Join(err, d.restoreLease(), d.encrypt(look), d.admitTunnels(want, look))
 }
 
 // ensure updates the namespace of a VPC. Unless look is set, it checks only what has changed. The caller holds d.mu.

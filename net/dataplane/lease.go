@@ -33,6 +33,7 @@ type lease struct {
 	wire    uint16     // WireGuard's port; 0: tunnels are not encrypted
 	fw      *firewall  // nil: not opened
 	built   []byte     // what the table was made for; nil: unknown
+	until   time.Time  // when the last lease ends; zero: there is none
 	claimed []netip.Addr
 	ports   map[fsm.InstanceID]Ports
 }
@@ -54,6 +55,7 @@ func (d *Dataplane) Lease(last time.Duration) error {
 	until := time.Now().Add(last)
 	d.lease.mu.Lock()
 	defer d.lease.mu.Unlock()
+	d.lease.until = until
 	if d.lease.port == 0 { // there is no network yet, unless an earlier daemon has left one
 		if err := d.refreshLease(until, nil); !errors.Is(err, unix.ENOENT) {
 			return err
@@ -77,7 +79,7 @@ func (d *Dataplane) Unlease() error {
 	if err := d.lease.open(d); err != nil {
 		return err
 	}
-	d.lease.built = nil
+	d.lease.built, d.lease.until = nil, time.Time{}
 	return errors.Join(d.lease.fw.remove("inet"), d.lease.fw.remove("arp"))
 }
 
