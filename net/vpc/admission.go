@@ -107,8 +107,6 @@ func borderRules(table Conntrack) Ruleset {
 			when(Accept, is(Priority, tunnelStamp)),
 			when(Drop, is(InLink, tunnelLinks)),
 		}},
-		// Kernels before 6.5 deliver directly between tunnels on one host, past the host's firewall.
-		Chain{Name: "admit-local", Hook: "postrouting", Rules: []Rule{when(stamp(tunnelStamp), is(OutLink, tunnelLink))}},
 	)
 	return r
 }
