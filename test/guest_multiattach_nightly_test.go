@@ -140,6 +140,8 @@ func TestGuestsShareAVolumeThroughFaults(t *testing.T) {
 	a.moveTo(t, ofA)
 	both("the loss of the owner")
 
+	_, err = hive(t, "cluster", "settings", "instances.restart-after=10s", "--hive-dir", ofA.Dir)
+	must(t, err)
 	must(t, ofA.Signal(syscall.SIGSTOP)) // its guest runs on, and a write waits in its socket
 	_, err = l.via(2).DetachVolume(soon(t), &ec2.DetachVolumeInput{VolumeId: &volume, InstanceId: &a.id, Force: aws.Bool(true)})
 	must(t, err)
