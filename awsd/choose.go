@@ -87,6 +87,11 @@ func (f *front) guess(r *http.Request) *Service {
 	}
 	label, domain, _ := strings.Cut(hostname(r.Host), ".")
 	svc, bucket := f.services[label], bucketOf(r.Host, f.Domains)
+	// The host s3.NODE is the endpoint of all services, and S3 has no operation that posts a form to its root.
+	query := isForm(r) && r.URL.Path == "/"
+	if svc != nil && svc.API.Service.Objects && query {
+		svc = nil
+	}
 	if svc != nil && (bucket == "" || !strings.HasPrefix(domain, "s3.")) {
 		return svc
 	}
@@ -101,7 +106,7 @@ func (f *front) guess(r *http.Request) *Service {
 		}
 	}
 	form, _ := url.ParseQuery(r.URL.RawQuery) // what cannot be read points nowhere
-	if isForm(r) && r.URL.Path == "/" {
+	if query {
 		form = peekForm(r)
 	}
 	if !form.Has("Action") {

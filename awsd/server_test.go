@@ -199,12 +199,6 @@ func TestARequestWithoutASignatureIsForTheServiceThatItsHostNames(t *testing.T) 
 	for _, host := range []string{"sts.aws.internal", "aws.internal", "s3.aws.internal"} {
 		client := sts.New(sts.Options{Region: testRegion, BaseEndpoint: aws.String("http://" + host), HTTPClient: r.http(0), RetryMaxAttempts: 1})
 		_, err := client.AssumeRoleWithWebIdentity(t.Context(), in)
-		if host == "s3.aws.internal" {
-			if err == nil {
-				t.Errorf("%s serves STS", host)
-			}
-			continue
-		}
 		if err != nil {
 			t.Errorf("%s: %v", host, err)
 		}
