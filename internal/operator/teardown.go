@@ -160,11 +160,15 @@ func (t *teardown) instances(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		var ids []string
+		var ids, live []string // live ones are not shutting down yet
 		for _, r := range out.Reservations {
 			for _, i := range r.Instances {
-				if i.State.Name != types.InstanceStateNameTerminated {
-					ids = append(ids, *i.InstanceId)
+				if i.State.Name == types.InstanceStateNameTerminated {
+					continue
+				}
+				ids = append(ids, *i.InstanceId)
+				if i.State.Name != types.InstanceStateNameShuttingDown {
+					live = append(live, *i.InstanceId)
 				}
 			}
 		}
@@ -173,13 +177,9 @@ func (t *teardown) instances(ctx context.Context) error {
 		}
 		if !asked {
 			t.say(fmt.Sprintf("terminating %d instances", len(ids)))
-			for _, id := range ids {
-				off := &sdk.ModifyInstanceAttributeInput{InstanceId: aws.String(id), DisableApiTermination: &types.AttributeBooleanValue{Value: aws.Bool(false)}}
-				if _, err := t.compute.ModifyInstanceAttribute(ctx, t.caller, off); err != nil {
-					return err
-				}
-			}
-			if _, err := t.compute.TerminateInstances(ctx, t.caller, &sdk.TerminateInstancesInput{InstanceIds: ids}); err != nil {
+		}
+		for _, id := range live {
+			if err := t.terminate(ctx, id); err != nil {
 				return err
 			}
 		}
@@ -189,6 +189,23 @@ func (t *teardown) instances(ctx context.Context) error {
 			return fmt.Errorf("%d instances are still ending: %w", len(ids), ctx.Err())
 		}
 	}
+}
+
+// terminate terminates an instance, despite its termination protection and stop protection.
+func (t *teardown) terminate(ctx context.Context, id string) error {
+	off := &types.AttributeBooleanValue{Value: aws.Bool(false)}
+	var unprotect error
+	for _, in := range []sdk.ModifyInstanceAttributeInput{{DisableApiTermination: off}, {DisableApiStop: off}} {
+		in.InstanceId = &id
+		_, err := t.compute.ModifyInstanceAttribute(ctx, t.caller, &in)
+		unprotect = errors.Join(unprotect, err)
+	}
+	// An instance that has just begun to shut down refuses modifications, so those errors count only if this fails too.
+	_, err := t.compute.TerminateInstances(ctx, t.caller, &sdk.TerminateInstancesInput{InstanceIds: []string{id}})
+	if err != nil {
+		return errors.Join(unprotect, err)
+	}
+	return nil
 }
 
 func (t *teardown) images(ctx context.Context) error {

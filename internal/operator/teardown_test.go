@@ -44,6 +44,17 @@ func TestADeletionTakesAllThatTheAccountHas(t *testing.T) {
 	}
 }
 
+func TestADeletionAcceptsAnInstanceThatIsShuttingDown(t *testing.T) {
+	r := operatortest.New(t)
+	if _, err := r.CreateAccount(t.Context(), admin.NewAccount{Name: "shop"}); err != nil {
+		t.Fatal(err)
+	}
+	r.Tenants.Running, r.Tenants.ShuttingDown = true, true
+	if err := r.DeleteAccount(t.Context(), "shop", true, func(admin.Progress) {}); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestTheLastAccountCannotBeDeleted(t *testing.T) {
 	r := operatortest.New(t)
 	err := r.DeleteAccount(t.Context(), string(operatortest.First), false, func(p admin.Progress) { t.Errorf("told %+v", p) })

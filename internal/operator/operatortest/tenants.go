@@ -23,10 +23,13 @@ var ErrNotYet = errors.New("the services do not run yet")
 // snapshot, a volume, a key pair, and a bucket with an object and an upload. As in the real services, each can be
 // deleted only after its dependents.
 type Tenants struct {
-	Running bool            // set by the test
-	gone    []string        // in the order of deletion
-	safe    bool            // the instance's termination protection is off
-	Callers map[string]bool // accounts as which resources were deleted
+	Running bool     // set by the test
+	gone    []string // in the order of deletion
+	safe    bool     // the instance's termination protection is off
+
+	stoppable    bool            // the instance has no stop protection
+	ShuttingDown bool            // the instance begins to shut down after it was described
+	Callers      map[string]bool // accounts as which resources were deleted
 }
 
 // Get is the value for operator.Config.Tenants.
@@ -84,12 +87,19 @@ func (h *Tenants) DescribeInstances(context.Context, *principal.Caller, *ec2.Des
 }
 
 func (h *Tenants) ModifyInstanceAttribute(_ context.Context, _ *principal.Caller, in *ec2.ModifyInstanceAttributeInput) (*ec2.ModifyInstanceAttributeOutput, error) {
-	h.safe = !*in.DisableApiTermination.Value
+	switch {
+	case h.ShuttingDown:
+		return nil, errors.New("the instance is shutting down")
+	case in.DisableApiStop != nil:
+		h.stoppable = !*in.DisableApiStop.Value
+	default:
+		h.safe = !*in.DisableApiTermination.Value
+	}
 	return nil, nil
 }
 
 func (h *Tenants) TerminateInstances(_ context.Context, c *principal.Caller, _ *ec2.TerminateInstancesInput) (*ec2.TerminateInstancesOutput, error) {
-	if !h.safe {
+	if protected := !h.safe || !h.stoppable; protected && !h.ShuttingDown {
 		return nil, errors.New("the instance is protected")
 	}
 	return nil, h.drop(c, "instance")
