@@ -1,7 +1,6 @@
 package test
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -16,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hive/test/compat"
 	"hive/test/rig"
 )
 
@@ -105,29 +105,11 @@ func readProbes(t *testing.T) (all []probe) {
 	return all
 }
 
-// answeredOps returns the operations with a handler, as "service Operation". They are read from docs/api.md, which is
-// generated from the program's tables. `make lint` fails if it is out of date.
-func answeredOps(t *testing.T) (ops []string) {
+// answeredOps returns the operations with a handler, as "service Operation".
+func answeredOps(t *testing.T) []string {
 	t.Helper()
-	page, err := os.Open("../docs/api.md")
+	ops, err := compat.Answered("../docs/api.md")
 	must(t, err)
-	defer page.Close()
-	services := map[string]string{"S3": "s3", "S3 Control": "s3control", "IAM": "iam", "STS": "sts", "EC2": "ec2", "EBS direct APIs": "ebs", "CloudTrail": "cloudtrail", "Route 53": "route53", "Systems Manager": "ssm", "CloudWatch": "cloudwatch", "Auto Scaling": "autoscaling", "KMS": "kms", "Recycle Bin": "rbin", "EC2 Instance Connect": "ec2-instance-connect", "Data Lifecycle Manager": "dlm", "Elastic Load Balancing": "elasticloadbalancing", "Resource Groups Tagging API": "tagging"}
-	service, listed := "", false
-	for lines := bufio.NewScanner(page); lines.Scan(); {
-		line := lines.Text()
-		if title, ok := strings.CutPrefix(line, "## "); ok {
-			if service = services[title]; service == "" {
-				t.Errorf("the service %s is not known here", title)
-			}
-		}
-		if strings.HasPrefix(line, "### ") {
-			listed = strings.HasPrefix(line, "### Answered")
-		}
-		if words := strings.Split(line, "`"); listed && strings.HasPrefix(line, "| `") {
-			ops = append(ops, service+" "+words[1])
-		}
-	}
 	return ops
 }
 

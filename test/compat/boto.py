@@ -1,33 +1,52 @@
-"""Sends the calls that stand on standard input, one JSON object on a line, with boto3, and writes an answer for each.
-
-A call is {endpoint, region, id, secret, token, service, op, params}; an answer {answer}, {refused: {status, code, message}} or
-{failed: text}. An empty op asks for the
-operations that there are. It tries nothing twice, and leaves the judgement of parameters to the server.
-"""
+"""Sends the calls on standard input with boto3. driver.go describes the protocol. An empty op lists the operations."""
+import argparse
 import base64
 import datetime
 import json
+import socket
 import sys
 
 import boto3
+import botocore.session
 from botocore import UNSIGNED
 from botocore.config import Config
 from botocore.credentials import Credentials
-from botocore.exceptions import ClientError
+from botocore.exceptions import ClientError, ParamValidationError
+from botocore.response import StreamingBody
 
-session = boto3.session.Session()
+parser = argparse.ArgumentParser()
+parser.add_argument("--unchecked", action="store_true", help="no retries and no validation of parameters")
+parser.add_argument("--resolve", nargs=2, metavar=("DOMAIN", "IP"), help="the only host to connect to")
+args = parser.parse_args()
+
+core = botocore.session.Session()
+session = boto3.session.Session(botocore_session=core)
 clients = {}
+
+
+def resolve_only(domain, ip):
+    """Stands in for the wildcard DNS record that buckets and S3 Control need."""
+    system = socket.getaddrinfo
+
+    def getaddrinfo(host, *rest, **named):
+        if host not in (domain, ip) and not host.endswith("." + domain):
+            raise socket.gaierror("%s is not a host of the test cluster" % host)
+        return system(ip, *rest, **named)
+
+    socket.getaddrinfo = getaddrinfo
 
 
 def client(call):
     signed = bool(call["id"])
     name = (call["service"], call["endpoint"], signed)
     if name not in clients:
-        config = Config(retries={"total_max_attempts": 1}, parameter_validation=False, connect_timeout=10, read_timeout=60,
-                        signature_version=None if signed else UNSIGNED)
-        clients[name] = session.client(call["service"], endpoint_url=call["endpoint"], region_name=call["region"], config=config,
-                                       aws_access_key_id="unused", aws_secret_access_key="unused")
+        options = {} if signed else {"signature_version": UNSIGNED}
+        if args.unchecked:
+            options.update(retries={"total_max_attempts": 1}, parameter_validation=False, connect_timeout=10)
+        clients[name] = session.client(call["service"], endpoint_url=call["endpoint"], region_name=call["region"],
+                                       config=Config(**options), aws_access_key_id="-", aws_secret_access_key="-")
     c = clients[name]
+    # Creating a client for each key would take longer than the calls.
     c._request_signer._credentials = Credentials(call["id"], call["secret"], call["token"] or None) if signed else None
     return c
 
@@ -39,33 +58,48 @@ def plain(value):
         return [plain(v) for v in value]
     if isinstance(value, datetime.datetime):
         return value.astimezone(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    if isinstance(value, StreamingBody):
+        return plain(value.read())
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
+    if isinstance(value, float) and value.is_integer():
+        return int(value)
     return value
 
 
-def blobs(value, shape):
-    """The parameters with bytes where the service takes bytes: calls have them in base64."""
-    if shape.type_name == "structure":
-        return {name: blobs(v, shape.members[name]) if name in shape.members else v for name, v in value.items()}
-    if shape.type_name == "list":
-        return [blobs(v, shape.member) for v in value]
-    return base64.b64decode(value) if shape.type_name == "blob" else value
+def untag(value):
+    if "$blob" in value:
+        return base64.b64decode(value["$blob"])
+    if "$time" in value:
+        return datetime.datetime.fromisoformat(value["$time"].replace("Z", "+00:00"))
+    if "$file" in value:
+        return open(value["$file"], "rb")
+    return value
 
 
-def do(call):
+def send(call):
+    params = call["params"]
+    if call["op"] == "":
+        return {"operations": list(core.get_service_model(call["service"]).operation_names)}
+    if call["op"] == "Upload":
+        client(call).upload_fileobj(params["Body"], params["Bucket"], params["Key"])
+        return {}
+    return client(call)._make_api_call(call["op"], params)
+
+
+def reply(call):
     try:
-        if call["op"] == "":
-            return {"answer": {"operations": [o for o in client(call).meta.service_model.operation_names]}}
-        shape = client(call).meta.service_model.operation_model(call["op"]).input_shape
-        params = blobs(call["params"], shape) if shape else call["params"]
-        return {"answer": plain(client(call)._make_api_call(call["op"], params))}
+        return {"answer": plain(send(call))}
     except ClientError as e:
-        error = e.response["Error"]
-        return {"refused": {"status": e.response["ResponseMetadata"]["HTTPStatusCode"], "code": error["Code"], "message": error.get("Message", "")}}
+        error, status = e.response.get("Error", {}), e.response["ResponseMetadata"]["HTTPStatusCode"]
+        return {"refused": {"status": status, "code": error.get("Code"), "message": error.get("Message")}}
+    except ParamValidationError as e:
+        return {"failed" if args.unchecked else "invalid": str(e)}
     except Exception as e:  # the caller reports the error
         return {"failed": "%s: %s" % (type(e).__name__, e)}
 
 
+if args.resolve:
+    resolve_only(*args.resolve)
 for line in sys.stdin:
-    print(json.dumps(do(json.loads(line))), flush=True)
+    print(json.dumps(reply(json.loads(line, object_hook=untag))), flush=True)

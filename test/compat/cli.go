@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -28,13 +27,8 @@ func (CLI) Do(ctx context.Context, c Call) (map[string]any, error) {
 	}
 	cmd := exec.CommandContext(ctx, "aws", clientName(c.Service), commandName(c.Op), "--cli-input-json", string(params),
 		"--endpoint-url", c.Endpoint, "--region", c.Region, "--output", "json")
-	for _, e := range os.Environ() {
-		if !strings.HasPrefix(e, "AWS_") {
-			cmd.Env = append(cmd.Env, e)
-		}
-	}
-	cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+c.As.ID, "AWS_SECRET_ACCESS_KEY="+c.As.Secret, "AWS_MAX_ATTEMPTS=1", "AWS_PAGER=",
-		"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null")
+	cmd.Env = append(Environ(),
+		"AWS_ACCESS_KEY_ID="+c.As.ID, "AWS_SECRET_ACCESS_KEY="+c.As.Secret, "AWS_MAX_ATTEMPTS=1", "AWS_PAGER=")
 	if c.As.Token != "" {
 		cmd.Env = append(cmd.Env, "AWS_SESSION_TOKEN="+c.As.Token)
 	}

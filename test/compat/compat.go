@@ -1,6 +1,7 @@
 // Package compat runs scenarios: calls of AWS operations written as data, with the answers and errors that AWS's API
-// reference promises. The same scenario runs with three clients: this package's own signed HTTP requests, the Go SDK
-// and boto3. The package knows the services only by the SDK's types, and never links the program's implementations.
+// reference promises. The same scenario runs with several clients: this package's own signed HTTP requests, the Go SDK,
+// the aws CLI, and libraries behind a Driver, such as boto3. The package knows the services only by the SDK's types,
+// and never links the program's implementations.
 //
 // A file of scenarios is text:
 //
@@ -9,6 +10,7 @@
 //	=== title of a scenario
 //	[WHO:] [LABEL =] SERVICE OPERATION [JSON]  a call; WHO is root by default
 //	*N [WHO:] SERVICE OPERATION [JSON]         N calls, ${i} from 1; the expectation applies to each
+//	await [WHO:] [LABEL =] SERVICE OPERATION [JSON]  a call that is repeated until it meets its expectation
 //	  => JSON                                 the answer contains at least this
 //	  == JSON                                 the answer is exactly this
 //	  !> STATUS CODE MESSAGE                  the call fails with this error
@@ -26,7 +28,7 @@
 // a text nine times. ${label.Path/64#1} is the part with number 1 of a range of addresses that is cut into parts of 64
 // bits. An object {"${*N}": X} is a list of N times X, with ${i}. If the API wants a text and an object
 // or list is given, its JSON is sent. If an object is expected and a text arrives, the text is parsed as JSON, after
-// URL-decoding if necessary.
+// URL-decoding if necessary. Blobs and streams are base64. The label of a call that EC2 denies has EncodedMessage.
 //
 // WHO is root, other (the root user of a second account), anonymous, or the label of an answer that has a key. In
 // expected values, … in a text matches any text; null means that the member must be absent; "#N" matches a list of N
@@ -38,6 +40,7 @@ import (
 	"context"
 	"crypto/rsa"
 	"embed"
+	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -141,10 +144,11 @@ type Step struct {
 	Verb    string // "call", "form", "creds", "totp", "jwt", "cert", "oidc-keys", "advance"
 	Who     string
 	Label   string
-	Service string // signing name
+	Service string // a key of services
 	Op      string
-	Params  any // decoded JSON; numbers are json.Number
-	Times   int // number of calls; 0 means one, without ${i}
+	Params  any  // decoded JSON; numbers are json.Number
+	Times   int  // number of calls; 0 means one, without ${i}
+	Await   bool // repeat the call until it meets the expectation
 	For     time.Duration
 	Want    Want
 }
@@ -177,6 +181,8 @@ type World struct {
 	Provider *rsa.PrivateKey     // signs identity tokens and certificates; nil: not supported
 	// OIDCKeys records the keys (a JSON Web Key Set) of an account's OpenID Connect provider, identified by its URL.
 	OIDCKeys func(ctx context.Context, account, url string, jwks []byte) error
+	// Values returns additional values for ${} in a scenario of the account. nil: none.
+	Values func(account string) (map[string]any, error)
 	// Known checks a refusal beyond a scenario's expectation and returns an error if it is wrong. nil: no check.
 	Known func(service string, status int, code, message string) error
 }
@@ -186,7 +192,7 @@ type Call struct {
 	Endpoint, Region string
 	As               Credentials
 	Service, Op      string
-	Params           map[string]any // strings, bools, json.Numbers, []any, map[string]any
+	Params           map[string]any // strings, bools, json.Numbers, []any, map[string]any; *os.File for a stream
 }
 
 // Client sends calls and decodes the answers: maps by member name, lists, strings, bools and json.Numbers. Times are
@@ -195,6 +201,10 @@ type Call struct {
 type Client interface {
 	Do(ctx context.Context, c Call) (map[string]any, error)
 }
+
+// ErrNotSent means that a client's own validation has rejected the input. This satisfies a step that expects status
+// 400. SDK, Boto and Wire do not validate, so they test the server's error.
+var ErrNotSent = errors.New("invalid input, request not sent")
 
 // Refusal is an AWS error.
 type Refusal struct {

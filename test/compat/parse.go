@@ -223,7 +223,9 @@ func (p *parser) token() string {
 func (p *parser) step() error {
 	s := Step{Where: p.where(), Who: "root"}
 	t := p.token()
-	if m := repeat.FindStringSubmatch(t); m != nil {
+	if t == "await" {
+		s.Await, t = true, p.token()
+	} else if m := repeat.FindStringSubmatch(t); m != nil {
 		s.Times, _ = strconv.Atoi(m[1]) // only digits; an overflow is rejected below as too many
 		if s.Times < 1 || s.Times > 10_000 {
 			return fmt.Errorf("%s times", m[1])

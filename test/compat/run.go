@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
 	"strconv"
 	"time"
 )
@@ -16,6 +19,13 @@ func Run(ctx context.Context, w *World, c Client, s *Scenario) error {
 		return fmt.Errorf("an account: %w", err)
 	}
 	r := &run{world: w, client: c, scenario: s, accounts: map[string]Account{"root": mine}, scope: scope{"account": mine.ID, "region": w.Region}}
+	if w.Values != nil {
+		values, err := w.Values(mine.ID)
+		if err != nil {
+			return err
+		}
+		maps.Copy(r.scope, values)
+	}
 	for name, v := range s.lets {
 		r.scope[name] = let{v}
 	}
@@ -38,6 +48,9 @@ type run struct {
 }
 
 func (r *run) step(ctx context.Context, s *Step) error {
+	if s.Await {
+		return r.await(ctx, s)
+	}
 	if s.Times == 0 {
 		return r.once(ctx, s, r.scope)
 	}
@@ -48,6 +61,30 @@ func (r *run) step(ctx context.Context, s *Step) error {
 	}
 	return nil
 }
+
+// awaitLimit is generous, because tests also run on busy machines.
+const awaitLimit = 2 * time.Minute
+
+// await repeats a step until it meets its expectation.
+func (r *run) await(ctx context.Context, s *Step) error {
+	deadline := time.Now().Add(awaitLimit)
+	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		err := r.once(ctx, s, r.scope)
+		if err == nil {
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("after %s: %w", awaitLimit, err)
+		}
+		select {
+		case <-ctx.Done():
+			return errors.Join(ctx.Err(), err)
+		case <-time.After(pause):
+		}
+	}
+}
+
+var encodedMessage = regexp.MustCompile(`Encoded authorization failure message: ([\w=-]+)`)
 
 func (r *run) once(ctx context.Context, s *Step, in scope) error {
 	if s.Who == "other" || mentions(s, "other") {
@@ -73,12 +110,20 @@ func (r *run) once(ctx context.Context, s *Step, in scope) error {
 		return fmt.Errorf("the parameters are %s", short(params))
 	}
 	made, err := r.make(ctx, s, object)
+	if errors.Is(err, ErrNotSent) && s.Want.Status == http.StatusBadRequest {
+		return nil
+	}
 	var refused *Refusal
 	if err != nil && !errors.As(err, &refused) {
 		return err
 	}
 	if err := r.judge(s, in, made, refused); err != nil {
 		return err
+	}
+	if refused != nil {
+		if m := encodedMessage.FindStringSubmatch(refused.Message); m != nil {
+			made = map[string]any{"EncodedMessage": m[1]}
+		}
 	}
 	if s.Label != "" {
 		r.scope[s.Label] = made

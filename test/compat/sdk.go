@@ -3,6 +3,7 @@ package compat
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -12,11 +13,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	"github.com/aws/aws-sdk-go-v2/service/ec2"
-	"github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
-	"github.com/aws/aws-sdk-go-v2/service/iam"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
@@ -28,7 +24,29 @@ type SDK struct {
 	Clock func() time.Time
 }
 
+// Do implements Client.
 func (s *SDK) Do(ctx context.Context, c Call) (map[string]any, error) {
+	cfg := aws.Config{
+		HTTPClient: whole{s.HTTP}, Retryer: func() aws.Retryer { return aws.NopRetryer{} },
+		APIOptions: []func(*middleware.Stack) error{unchecked},
+	}
+	return callSDK(ctx, c, cfg, func(options reflect.Value) {
+		options.FieldByName("HTTPSignerV4").Set(reflect.ValueOf(signer{s.Clock}))
+		if c.Service == "s3" {
+			options.FieldByName("UsePathStyle").SetBool(true)
+		}
+	})
+}
+
+// DefaultSDK sends calls with the Go SDK's clients, and sets nothing but the endpoint, the region and the key.
+type DefaultSDK struct{ Config aws.Config }
+
+// Do implements Client.
+func (s *DefaultSDK) Do(ctx context.Context, c Call) (map[string]any, error) {
+	return callSDK(ctx, c, s.Config, func(reflect.Value) {})
+}
+
+func callSDK(ctx context.Context, c Call, cfg aws.Config, adjust func(options reflect.Value)) (map[string]any, error) {
 	op, err := operationOf(c.Service, c.Op)
 	if err != nil {
 		return nil, err
@@ -37,37 +55,32 @@ func (s *SDK) Do(ctx context.Context, c Call) (map[string]any, error) {
 	if err := fill(c.Params, in.Elem()); err != nil {
 		return nil, err
 	}
-	out := s.client(c).MethodByName(c.Op).Call([]reflect.Value{reflect.ValueOf(ctx), in})
+	cfg.Region, cfg.BaseEndpoint, cfg.Credentials = c.Region, &c.Endpoint, c.As.provider()
+	client := services()[c.Service].sdk.create(cfg, adjust)
+	out := client.MethodByName(c.Op).Call([]reflect.Value{reflect.ValueOf(ctx), in})
 	if err, failed := out[1].Interface().(error); failed {
 		return nil, refusalOf(err)
 	}
-	return plain(out[0]).(map[string]any), nil
+	answer := plain(out[0]).(map[string]any)
+	for name, v := range answer {
+		if stream, ok := v.(io.ReadCloser); ok {
+			raw, err := io.ReadAll(stream)
+			if err := errors.Join(err, stream.Close()); err != nil {
+				return nil, fmt.Errorf("the SDK: reading %s: %w", name, err)
+			}
+			answer[name] = base64.StdEncoding.EncodeToString(raw)
+		}
+	}
+	return answer, nil
 }
 
-func (s *SDK) client(c Call) reflect.Value {
-	keys := aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
-		return aws.Credentials{AccessKeyID: c.As.ID, SecretAccessKey: c.As.Secret, SessionToken: c.As.Token}, nil
+func (c Credentials) provider() aws.CredentialsProvider {
+	if c.ID == "" {
+		return aws.AnonymousCredentials{}
+	}
+	return aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
+		return aws.Credentials{AccessKeyID: c.ID, SecretAccessKey: c.Secret, SessionToken: c.Token}, nil
 	})
-	var provider aws.CredentialsProvider = keys
-	if c.As.ID == "" {
-		provider = aws.AnonymousCredentials{}
-	}
-	switch c.Service {
-	case "ec2":
-		return reflect.ValueOf(ec2.New(ec2.Options{Region: c.Region, BaseEndpoint: &c.Endpoint, Retryer: aws.NopRetryer{}, Credentials: provider,
-			HTTPClient: whole{s.HTTP}, HTTPSignerV4: signer{s.Clock}, APIOptions: []func(*middleware.Stack) error{unchecked}}))
-	case "elasticloadbalancing":
-		return reflect.ValueOf(elasticloadbalancingv2.New(elasticloadbalancingv2.Options{Region: c.Region, BaseEndpoint: &c.Endpoint, Retryer: aws.NopRetryer{}, Credentials: provider,
-			HTTPClient: whole{s.HTTP}, HTTPSignerV4: signer{s.Clock}, APIOptions: []func(*middleware.Stack) error{unchecked}}))
-	case "s3":
-		return reflect.ValueOf(s3.New(s3.Options{Region: c.Region, BaseEndpoint: &c.Endpoint, UsePathStyle: true, Retryer: aws.NopRetryer{}, Credentials: provider,
-			HTTPClient: whole{s.HTTP}, HTTPSignerV4: signer{s.Clock}, APIOptions: []func(*middleware.Stack) error{unchecked}}))
-	case "iam":
-		return reflect.ValueOf(iam.New(iam.Options{Region: c.Region, BaseEndpoint: &c.Endpoint, Retryer: aws.NopRetryer{}, Credentials: provider,
-			HTTPClient: whole{s.HTTP}, HTTPSignerV4: signer{s.Clock}, APIOptions: []func(*middleware.Stack) error{unchecked}}))
-	}
-	return reflect.ValueOf(sts.New(sts.Options{Region: c.Region, BaseEndpoint: &c.Endpoint, Retryer: aws.NopRetryer{}, Credentials: provider,
-		HTTPClient: whole{s.HTTP}, HTTPSignerV4: signer{s.Clock}, APIOptions: []func(*middleware.Stack) error{unchecked}}))
 }
 
 // whole sends a request's body from memory. The SDK closes a request's body as soon as the answer begins. If net/http
@@ -106,6 +119,9 @@ func (s signer) SignHTTP(ctx context.Context, keys aws.Credentials, r *http.Requ
 
 // refusalOf converts the SDK's error to a Refusal. It returns other errors unchanged.
 func refusalOf(err error) error {
+	if errors.As(err, new(smithy.InvalidParamsError)) {
+		return fmt.Errorf("the SDK: %w: %w", ErrNotSent, err)
+	}
 	var api smithy.APIError
 	var resp *smithyhttp.ResponseError
 	if !errors.As(err, &api) || !errors.As(err, &resp) {

@@ -1,45 +1,56 @@
 package compat
 
 import (
-	"cmp"
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
+	"os"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/ec2"
-	"github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
-	"github.com/aws/aws-sdk-go-v2/service/iam"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/sts"
+	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
+	controltypes "github.com/aws/aws-sdk-go-v2/service/s3control/types"
 )
 
-// service describes a service of the Go SDK.
-type service struct {
-	version   string // of the query protocol; "" if the service uses another protocol
-	namespace string
-	client    reflect.Type
-	name      string // by which the aws CLI and boto3 call it; "": the signing name
+// unions has the members of the SDK's union types that scenarios use. Reflection cannot list them.
+var unions = map[reflect.Type]map[string]reflect.Type{
+	reflect.TypeFor[s3types.ObjectEncryption](): {"SSEKMS": reflect.TypeFor[s3types.ObjectEncryptionMemberSSEKMS]()},
+	reflect.TypeFor[controltypes.JobManifestGenerator](): {
+		"S3JobManifestGenerator": reflect.TypeFor[controltypes.JobManifestGeneratorMemberS3JobManifestGenerator](),
+	},
 }
 
-// services returns the services that scenarios can call, by signing name.
-func services() map[string]service {
-	return map[string]service{
-		"ec2":                  {"2016-11-15", "http://ec2.amazonaws.com/doc/2016-11-15/", reflect.TypeFor[*ec2.Client](), ""},
-		"iam":                  {"2010-05-08", "https://iam.amazonaws.com/doc/2010-05-08/", reflect.TypeFor[*iam.Client](), ""},
-		"s3":                   {client: reflect.TypeFor[*s3.Client]()},
-		"sts":                  {"2011-06-15", "https://sts.amazonaws.com/doc/2011-06-15/", reflect.TypeFor[*sts.Client](), ""},
-		"elasticloadbalancing": {"2015-12-01", "http://elasticloadbalancing.amazonaws.com/doc/2015-12-01/", reflect.TypeFor[*elasticloadbalancingv2.Client](), "elbv2"},
+// shapeOf returns a type without its pointers. A stream counts as a blob.
+func shapeOf(t reflect.Type) reflect.Type {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
 	}
+	if t.Implements(reflect.TypeFor[io.Reader]()) {
+		return reflect.TypeFor[[]byte]()
+	}
+	return t
 }
 
-// clientName returns the name by which the aws CLI and boto3 call a service.
-func clientName(signing string) string { return cmp.Or(services()[signing].name, signing) }
+// memberOf returns the type of a member of a structure, a map or a union.
+func memberOf(t reflect.Type, name string) (reflect.Type, bool) {
+	switch t.Kind() {
+	case reflect.Map:
+		return t.Elem(), true
+	case reflect.Struct:
+		f, ok := field(t, name)
+		return f.Type, ok
+	}
+	if variant, ok := unions[t][name]; ok {
+		return memberOf(variant, "Value")
+	}
+	return nil, false
+}
 
 // operation has an operation's input and output types in the SDK.
 type operation struct{ in, out reflect.Type }
@@ -49,7 +60,7 @@ func operationOf(name, op string) (operation, error) {
 	if !ok {
 		return operation{}, fmt.Errorf("no scenario can call the service %q", name)
 	}
-	m, ok := s.client.MethodByName(op)
+	m, ok := s.sdk.MethodByName(op)
 	if !ok || m.Type.NumIn() != 4 || m.Type.NumOut() != 2 {
 		return operation{}, fmt.Errorf("%s has no operation %q", name, op)
 	}
@@ -83,9 +94,7 @@ func isReference(s string) bool {
 
 // fits checks that a scenario's JSON fits a type: every member must exist in the type.
 func fits(v any, t reflect.Type, where string, input bool) error {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
+	t = shapeOf(t)
 	if s, ok := v.(string); ok && (isReference(s) || !input && strings.HasPrefix(s, "#")) {
 		return nil
 	}
@@ -103,17 +112,12 @@ func fits(v any, t reflect.Type, where string, input bool) error {
 		return need[string](v, where)
 	case t.Kind() == reflect.Bool:
 		return need[bool](v, where)
-	case t.Kind() == reflect.Int32, t.Kind() == reflect.Int64:
+	case t.Kind() == reflect.Int32, t.Kind() == reflect.Int64, t.Kind() == reflect.Float64:
 		return need[json.Number](v, where)
 	case t.Kind() == reflect.Slice:
 		return fitsList(v, t, where, input)
-	case t.Kind() == reflect.Map:
-		return fitsMembers(v, where, func(string) (reflect.Type, bool) { return t.Elem(), true }, input)
-	case t.Kind() == reflect.Struct:
-		return fitsMembers(v, where, func(name string) (reflect.Type, bool) {
-			f, ok := field(t, name)
-			return f.Type, ok
-		}, input)
+	case t.Kind() == reflect.Map, t.Kind() == reflect.Struct, unions[t] != nil:
+		return fitsMembers(v, t, where, input)
 	}
 	return fmt.Errorf("%s is of a type that scenarios do not know: %s", where, t)
 }
@@ -153,13 +157,13 @@ func fitsList(v any, t reflect.Type, where string, input bool) error {
 	return nil
 }
 
-func fitsMembers(v any, where string, member func(string) (reflect.Type, bool), input bool) error {
+func fitsMembers(v any, of reflect.Type, where string, input bool) error {
 	object, ok := v.(map[string]any)
 	if !ok {
 		return fmt.Errorf("%s is %v: the API has members there", where, v)
 	}
 	for name, x := range object {
-		t, ok := member(name)
+		t, ok := memberOf(of, name)
 		if !ok {
 			return fmt.Errorf("%s has no member %q", where, name)
 		}
@@ -173,9 +177,7 @@ func fitsMembers(v any, where string, member func(string) (reflect.Type, bool), 
 // asTyped converts a call's values to the types of its input. JSON becomes text if the API wants a text. null is
 // omitted.
 func asTyped(v any, t reflect.Type) (any, error) {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
+	t = shapeOf(t)
 	switch x := v.(type) {
 	case map[string]any:
 		if t.Kind() == reflect.String {
@@ -183,15 +185,9 @@ func asTyped(v any, t reflect.Type) (any, error) {
 		}
 		out := map[string]any{}
 		for name, value := range x {
-			of := t
-			if t.Kind() == reflect.Struct {
-				f, ok := field(t, name)
-				if !ok {
-					return nil, fmt.Errorf("%s has no member %q", t, name)
-				}
-				of = f.Type
-			} else if t.Kind() == reflect.Map {
-				of = t.Elem()
+			of, ok := memberOf(t, name)
+			if !ok {
+				return nil, fmt.Errorf("%s has no member %q", t, name)
 			}
 			if value == nil {
 				continue
@@ -236,8 +232,15 @@ func fill(v any, to reflect.Value) error {
 		return fill(v, to.Elem())
 	}
 	switch x := v.(type) {
+	case *os.File:
+		to.Set(reflect.ValueOf(x))
+		return nil
 	case string:
 		switch {
+		case t == reflect.TypeFor[io.Reader]():
+			raw, err := base64.StdEncoding.DecodeString(x)
+			to.Set(reflect.ValueOf(bytes.NewReader(raw)))
+			return err
 		case t.Kind() == reflect.String:
 			to.SetString(x)
 			return nil
@@ -256,6 +259,10 @@ func fill(v any, to reflect.Value) error {
 			return nil
 		}
 	case json.Number:
+		if n, err := x.Float64(); err == nil && to.CanFloat() {
+			to.SetFloat(n)
+			return nil
+		}
 		if n, err := x.Int64(); err == nil && to.CanInt() && !to.OverflowInt(n) {
 			to.SetInt(n)
 			return nil
@@ -271,27 +278,53 @@ func fill(v any, to reflect.Value) error {
 			return nil
 		}
 	case map[string]any:
-		if t.Kind() == reflect.Struct {
-			for name, value := range x {
-				f, ok := field(t, name)
-				if !ok {
-					return fmt.Errorf("%s has no member %q", t, name)
-				}
-				if err := fill(value, to.FieldByIndex(f.Index)); err != nil {
-					return fmt.Errorf("%s: %w", name, err)
-				}
-			}
-			return nil
-		}
+		return fillMembers(x, to)
 	}
 	return fmt.Errorf("%v cannot be a %s", v, t)
 }
 
-// plain converts an SDK struct to a client's answer and omits nil members.
+// fillMembers fills a structure, a map or a union.
+func fillMembers(members map[string]any, to reflect.Value) error {
+	t := to.Type()
+	if t.Kind() == reflect.Map {
+		to.Set(reflect.MakeMap(t))
+	}
+	for name, v := range members {
+		of, ok := memberOf(t, name)
+		if !ok {
+			return fmt.Errorf("%s has no member %q", t, name)
+		}
+		value := reflect.New(of).Elem()
+		if err := fill(v, value); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		switch t.Kind() {
+		case reflect.Map:
+			to.SetMapIndex(reflect.ValueOf(name), value)
+		case reflect.Struct:
+			f, _ := field(t, name)
+			to.FieldByIndex(f.Index).Set(value)
+		default:
+			variant := reflect.New(unions[t][name])
+			variant.Elem().FieldByName("Value").Set(value)
+			to.Set(variant)
+		}
+	}
+	return nil
+}
+
+// plain converts an SDK struct to a client's answer and omits nil members. Streams stay unread.
 func plain(v reflect.Value) any {
 	switch v.Kind() {
 	case reflect.Pointer:
 		return plain(v.Elem())
+	case reflect.Interface:
+		if stream, ok := v.Interface().(io.ReadCloser); ok {
+			return stream
+		}
+		variant := v.Elem().Elem() // of a union
+		name := strings.TrimPrefix(variant.Type().Name(), v.Type().Name()+"Member")
+		return map[string]any{name: plain(variant.FieldByName("Value"))}
 	case reflect.Struct:
 		if when, ok := v.Interface().(time.Time); ok {
 			return when.UTC().Format(time.RFC3339)
@@ -302,6 +335,7 @@ func plain(v reflect.Value) any {
 			field := v.Field(i)
 			kind := field.Kind()
 			if !f.IsExported() || f.Name == "ResultMetadata" || (kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map) && field.IsNil() ||
+				kind == reflect.Interface && field.IsNil() ||
 				kind == reflect.String && field.Len() == 0 { // an enum that was not in the answer
 				continue
 			}
@@ -327,6 +361,8 @@ func plain(v reflect.Value) any {
 		return v.Bool()
 	case reflect.Int32, reflect.Int64:
 		return json.Number(strconv.FormatInt(v.Int(), 10))
+	case reflect.Float32, reflect.Float64:
+		return json.Number(strconv.FormatFloat(v.Float(), 'f', -1, v.Type().Bits()))
 	}
 	return v.String()
 }
