@@ -11,7 +11,7 @@ export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false $(NOT_INLI
 # With 12 GiB of memory or more, the compiler and the linters collect their garbage less often, which saves a quarter of their time.
 ROOMY := $(shell awk '/^MemTotal:/ && $$2 >= 12e6 { print "GOGC=400 GOMEMLIMIT=5GiB" }' /proc/meminfo 2>/dev/null)
 
-.PHONY: help build console manual demo compile test quick race lint generate clients bench guest guest-debian nightly install uninstall release clean
+.PHONY: help build console manual demo compile test quick race lint generate matrix clients bench guest guest-debian nightly install uninstall release clean
 
 help:
 	@echo "make demo      install what is needed, build bin/hive, form a cluster of three and use it"
@@ -23,6 +23,7 @@ help:
 	@echo "make race      every Go test under the race detector"
 	@echo "make lint      formatting, vet, staticcheck, import rules, generated code, known vulnerabilities"
 	@echo "make generate  write the generated code and pages again"
+	@echo "make matrix    every operation through boto3, the JavaScript SDK and the Go SDK; needs micromamba and root"
 	@echo "make clients   S3 as rclone, restic, s3cmd, s3fs, duplicity, boto3 and the aws CLI use it; instances, volumes, Auto Scaling, load balancers and more as Terraform does; images as Packer makes them"
 	@echo "make bench     the tables of docs/benchmarks.md, measured here; some of them need root"
 	@echo "make guest     the tiny image that tests and the demo boot; prints its path (kept in .tools/guest)"
@@ -80,6 +81,12 @@ generate:
 	go run ./fsm/gen
 	go run ./awsd/gen
 	go run ./test/apidoc
+
+matrix:
+	@test/scripts/install.sh matrix
+	@test/scripts/matrix.sh
+	@$(MAKE) --no-print-directory build PROGRAM=bin/hive
+	go test -count=1 -tags=matrix -timeout=15m -run='$(value RUN)' ./test/matrix
 
 clients:
 	@test/scripts/install.sh test

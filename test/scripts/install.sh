@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Usage: install.sh demo|test|clients|bench|lint|guest|guest-debian. Installs the missing packages for that make target from
+# Usage: install.sh demo|test|matrix|clients|bench|lint|guest|guest-debian. Installs the missing packages for that make target from
 # Debian or Ubuntu, and lists them. If nothing is missing, it needs neither network nor root.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 PATH="$PWD/.tools/aws/bin:$PATH"
-target=${1:?usage: install.sh demo|test|clients|bench|lint|guest|guest-debian}
+target=${1:?usage: install.sh demo|test|matrix|clients|bench|lint|guest|guest-debian}
 
 packages=()
 need() { # need "CHECK" PACKAGE...: PACKAGEs are wanted unless CHECK succeeds
@@ -104,6 +104,12 @@ case $target in
     need 'command -v s3cmd' s3cmd
     need 'command -v node && command -v npm' nodejs npm # the web console
     need 'command -v chromium || command -v google-chrome-stable || ls .tools/browser/chromium' chromium
+    ;;
+  matrix)
+    [ "$(id -u)" -eq 0 ] || { echo 'make matrix launches instances: run it as root.' >&2; exit 1; }
+    guests
+    need 'command -v swtpm' swtpm
+    need 'command -v node && command -v npm' nodejs npm
     ;;
   clients)
     need 'command -v s3fs' s3fs

@@ -47,8 +47,9 @@ code() {
   check 'the lists of tables are up to date' go run ./fsm/gen -check
   check 'docs/api.md is up to date' go run ./test/apidoc -check
   check 'the web console' console/check.sh
+  check 'the types of the JavaScript client' test/scripts/matrix.sh javascript
   # These tags only add tests. The tag of the man pages' command replaces a file.
-  local tests=-tags=nightly,iommu,clients
+  local tests=-tags=nightly,iommu,clients,matrix
   check 'go vet' go vet $tests,manual ./...
   check 'go vet without the manual' go vet cmd/hive/man_none.go # for its package, go vet would go through all others again
   check staticcheck "${tool[@]}" $staticcheck $tests ./...
