@@ -208,7 +208,7 @@ var rooms = []room{
 		"HTTP over package operator and nothing else, so that another door can do the same"},
 	{"hive/internal/operator/operatortest", "hive/fsm hive/iam hive/iam/... hive/internal/...", "github.com/aws/aws-sdk-go-v2/...",
 		"a cluster without Raft for the tests of operators and of their doors"},
-	{"hive/internal/operator", "hive/fsm hive/iam hive/iam/principal hive/iam/trail hive/internal/admin hive/internal/cluster", "github.com/aws/aws-sdk-go-v2/...",
+	{"hive/internal/operator", "hive/fsm hive/iam hive/iam/policy hive/iam/principal hive/iam/trail hive/internal/admin hive/internal/cluster", "github.com/aws/aws-sdk-go-v2/...",
 		"answers operators by any door: groups, services and other nodes are handed in as interfaces, so it needs no cluster to be tested"},
 	{"hive/internal/cluster", "hive/fsm hive/internal/seal hive/internal/tick", "github.com/gowebpki/jcs github.com/fxamacker/cbor/v2 golang.org/x/crypto/ocsp",
 		"tokens, certificates and the settings bundle are computed without a network"},
@@ -381,7 +381,7 @@ func testForeign(name string) []string {
 func testRooms(name string) []string {
 	switch {
 	case name == "hive/iam/actions":
-		return []string{"hive/autoscaling", "hive/cloudwatch", "hive/dlm", "hive/ec2", "hive/elb", "hive/kms", "hive/rbin", "hive/route53", "hive/s3", "hive/ssm"} // that every operation which is answered has its row
+		return []string{"hive/autoscaling", "hive/cloudwatch", "hive/dlm", "hive/ec2", "hive/elb", "hive/internal/node", "hive/kms", "hive/rbin", "hive/route53", "hive/s3", "hive/ssm"} // that every operation which is answered has its row
 	case name == "hive/dlm", name == "hive/elb":
 		return []string{"hive/ec2"} // policies that really take snapshots, load balancers whose interfaces are real
 	case name == "hive/autoscaling":

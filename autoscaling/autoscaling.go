@@ -21,13 +21,13 @@ import (
 	"hive/iam/principal"
 )
 
-// Compute has the operations of EC2, which act as the root user of an account.
+// Compute has the operations of EC2. Those that can use KMS keys act as the group's role.
 type Compute interface {
 	// Launch runs instances. They also get tags that only services can give. A dry run has the error DryRunOperation if it would succeed.
-	Launch(ctx context.Context, account fsm.AccountID, in *ec2.RunInstancesInput, tags []fsm.Tag) ([]fsm.InstanceID, error)
+	Launch(ctx context.Context, by Launcher, in *ec2.RunInstancesInput, tags []fsm.Tag) ([]fsm.InstanceID, error)
 	// Terminate ends an instance, also one that is protected from termination.
 	Terminate(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
-	Start(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
+	Start(ctx context.Context, by Launcher, id fsm.InstanceID) error
 	Stop(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
 	// Impaired returns those of an account's instances whose status checks fail, with the time that each has until it may be replaced: that of a
 	// lost node is started on another one first.

@@ -73,6 +73,7 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 				return err
 			}
 		}
+		g.AsRole = fsm.LevelReached(d.View(), 3)
 		fsm.ScalingGroups.Save(d, g.Key(), g)
 		return nil
 	})
@@ -131,6 +132,9 @@ func (s *Service) UpdateAutoScalingGroup(ctx context.Context, c *principal.Calle
 			if err := l.redefine(in); err != nil {
 				return err
 			}
+		}
+		if aws.ToString(in.ServiceLinkedRoleARN) != "" { // this is how an older group opts in
+			l.AsRole = fsm.LevelReached(d.View(), 3)
 		}
 		g := l.ScalingGroup
 		if in.MinSize != nil {

@@ -159,7 +159,7 @@ func TestALaunchHappensOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	tries[0].ClientToken = &a.ID
-	made, err := r.Launch(t.Context(), a.Account, tries[0], nil) // its answer is lost
+	made, err := r.Launch(t.Context(), Launcher{Account: a.Account}, tries[0], nil) // its answer is lost
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +182,7 @@ func TestALaunchHappensOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	tries[0].ClientToken = &a.ID
-	if made, err := r.Launch(t.Context(), a.Account, tries[0], nil); codeOf(err) != reused {
+	if made, err := r.Launch(t.Context(), Launcher{Account: a.Account}, tries[0], nil); codeOf(err) != reused {
 		t.Errorf("launched %v, %v", made, err)
 	}
 }

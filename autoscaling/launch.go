@@ -28,6 +28,7 @@ const (
 	notOffered = "Unsupported"
 	noCapacity = "InsufficientInstanceCapacity"
 	dryRun     = "DryRunOperation"
+	keyDenied  = "UnauthorizedOperation"
 	reused     = "IdempotentParameterMismatch"
 )
 
@@ -139,12 +140,13 @@ func (s *Service) tryLaunch(ctx context.Context, g *fsm.ScalingGroup) error {
 		return err
 	}
 	for _, in := range all {
-		_, err := s.cfg.Compute.Launch(ctx, g.Account, in, nil)
+		_, err := s.cfg.Compute.Launch(ctx, Launcher{Account: g.Account}, in, nil)
 		code := codeOf(err)
 		if code == notOffered && (len(all) > 1 || len(sites) > 1) {
 			continue // another type or zone may be offered
 		}
-		if code != dryRun && code != noCapacity {
+		// A key's policy may admit only the group's role, which need not exist yet. As in AWS, the launches tell.
+		if code != dryRun && code != noCapacity && code != keyDenied {
 			return malformed(err)
 		}
 	}
@@ -210,10 +212,10 @@ func (s *Service) do(ctx context.Context, w work) (err error) {
 		err = errors.Join(err, s.cfg.Compute.Terminate(ctx, w.group.Account, id))
 	}
 	for _, m := range w.stop {
-		err = errors.Join(err, s.turn(ctx, m, s.cfg.Compute.Stop))
+		err = errors.Join(err, s.turned(ctx, m, s.cfg.Compute.Stop(ctx, m.Account, m.Instance)))
 	}
 	for _, m := range w.start {
-		err = errors.Join(err, s.turn(ctx, m, s.cfg.Compute.Start))
+		err = errors.Join(err, s.turned(ctx, m, s.cfg.Compute.Start(ctx, s.launcher(&w), m.Instance)))
 	}
 	for _, a := range w.cancel {
 		err = errors.Join(err, s.giveUp(ctx, a, fsm.ActivityCancelled, "The instance is no longer needed."))
@@ -239,7 +241,7 @@ func (s *Service) launch(ctx context.Context, w *work, a fsm.ScalingActivity) er
 	var refused error
 	for _, in := range tries {
 		in.ClientToken = &a.ID
-		ids, e := s.cfg.Compute.Launch(ctx, a.Account, in, []fsm.Tag{{Key: groupTag, Value: a.GroupName}})
+		ids, e := s.cfg.Compute.Launch(ctx, s.launcher(w), in, []fsm.Tag{{Key: groupTag, Value: a.GroupName}})
 		if e == nil && len(ids) > 0 {
 			return s.arrived(ctx, a, ids[0])
 		}

@@ -111,7 +111,8 @@ func root(account fsm.AccountID) *principal.Caller {
 }
 
 // Launch implements Compute.
-func (r *rig) Launch(ctx context.Context, account fsm.AccountID, in *awsec2.RunInstancesInput, tags []fsm.Tag) (ids []fsm.InstanceID, err error) {
+func (r *rig) Launch(ctx context.Context, by Launcher, in *awsec2.RunInstancesInput, tags []fsm.Tag) (ids []fsm.InstanceID, err error) {
+	account := by.Account
 	if !aws.ToBool(in.DryRun) {
 		r.mu.Lock()
 		before := r.before
@@ -140,7 +141,8 @@ func (r *rig) Terminate(ctx context.Context, account fsm.AccountID, id fsm.Insta
 }
 
 // Start implements Compute.
-func (r *rig) Start(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
+func (r *rig) Start(ctx context.Context, by Launcher, id fsm.InstanceID) error {
+	account := by.Account
 	if r.noStart != nil {
 		return r.noStart
 	}

@@ -1,28 +1,38 @@
 package autoscaling
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/iam"
 
 	"hive/fsm"
 	"hive/iam/principal"
 )
 
-// Roles has the operation of IAM that creates service-linked roles.
+// Roles creates service-linked roles.
 type Roles interface {
-	CreateServiceLinkedRole(context.Context, *principal.Caller, *iam.CreateServiceLinkedRoleInput) (*iam.CreateServiceLinkedRoleOutput, error)
+	// EnsureLinkedRole creates an account's default role for a service, unless it exists.
+	EnsureLinkedRole(ctx context.Context, account fsm.AccountID, service string) error
 }
 
-const (
-	serviceName = "autoscaling.amazonaws.com"
-	defaultRole = "AWSServiceRoleForAutoScaling"
-)
+// Launcher is the identity with which a group launches and starts instances.
+type Launcher struct {
+	Account fsm.AccountID
+	Role    string // ARN of the service-linked role; "": the account itself
+	Group   string // ARN of the group
+}
+
+func (s *Service) launcher(w *work) Launcher {
+	by := Launcher{Account: w.group.Account, Group: w.group.ARN(s.cfg.Region)}
+	if w.group.AsRole {
+		by.Role = cmp.Or(aws.ToString(w.def.ServiceLinkedRoleARN), defaultRoleARN(by.Account))
+	}
+	return by
+}
 
 func defaultRoleARN(owner fsm.AccountID) string {
-	return "arn:aws:iam::" + string(owner) + ":role/aws-service-role/" + serviceName + "/" + defaultRole
+	return principal.LinkedRoleARN(string(owner), principal.ScalingService)
 }
 
 // checkRole refuses a role that is not one of the account's service-linked roles for Auto Scaling. The default one need not exist yet.
@@ -30,7 +40,7 @@ func checkRole(v *fsm.View, owner fsm.AccountID, arn *string) error {
 	if arn == nil || *arn == defaultRoleARN(owner) {
 		return nil
 	}
-	if role, ok := fsm.RoleByARN(v, owner, *arn); !ok || role.ServiceLinked != serviceName {
+	if role, ok := fsm.RoleByARN(v, owner, *arn); !ok || role.ServiceLinked != principal.ScalingService {
 		return invalid("The service-linked role ARN %s is not valid.", *arn)
 	}
 	return nil
@@ -38,25 +48,9 @@ func checkRole(v *fsm.View, owner fsm.AccountID, arn *string) error {
 
 // linkRole creates the account's default service-linked role if it is missing. Policies of keys and other resources name that role.
 func (s *Service) linkRole(ctx context.Context, owner fsm.AccountID) error {
-	exists := false
-	find := func(v *fsm.View) error {
-		_, exists = fsm.RoleByName(v, owner, defaultRole)
-		return nil
+	err := s.cfg.Roles.EnsureLinkedRole(ctx, owner, principal.ScalingService)
+	if codeOf(err) == "LimitExceeded" {
+		return bad("LimitExceeded", "The account has no room for the role %s: delete another role.", defaultRoleARN(owner))
 	}
-	if err := s.steps.Read(ctx, find); err != nil || exists {
-		return err
-	}
-	_, refused := s.cfg.Roles.CreateServiceLinkedRole(ctx, s.root(owner), &iam.CreateServiceLinkedRoleInput{
-		AWSServiceName: aws.String(serviceName), Description: aws.String("The default service-linked role of Auto Scaling groups."),
-	})
-	if refused == nil {
-		return nil
-	}
-	if err := s.steps.Read(ctx, find); err != nil || exists { // another request may have been faster
-		return err
-	}
-	if codeOf(refused) == "LimitExceeded" {
-		return bad("LimitExceeded", "The account has no room for the role %s: delete another role.", defaultRole)
-	}
-	return fmt.Errorf("create the role %s: %w", defaultRole, refused)
+	return err
 }

@@ -224,9 +224,8 @@ func (l *look) starts(m *fsm.ScalingMember, i *fsm.Instance) bool {
 	return m.State == pending && m.Origin == fsm.FromWarmPool && i.State == fsm.InstanceStopped && l.now.Sub(time.UnixMilli(m.Since)) < startPatience
 }
 
-// turn has EC2 start or stop an instance. One for which EC2 refuses that is terminated, so that another one takes its place.
-func (s *Service) turn(ctx context.Context, was fsm.ScalingMember, how func(context.Context, fsm.AccountID, fsm.InstanceID) error) error {
-	err := how(ctx, was.Account, was.Instance)
+// turned handles the result of starting or stopping a member. One that EC2 has refused is terminated.
+func (s *Service) turned(ctx context.Context, was fsm.ScalingMember, err error) error {
 	e := (*protocol.Error)(nil)
 	if !errors.As(err, &e) || e.Status >= http.StatusInternalServerError && e.Code != noCapacity {
 		return err

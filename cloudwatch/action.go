@@ -17,7 +17,7 @@ import (
 
 // Actions does what alarms ask for.
 type Actions interface {
-	// Instance stops, terminates, reboots or recovers an instance of an account, as its root user would. done is false if it takes longer.
+	// Instance stops, terminates, reboots or recovers an instance of an account. done is false if it takes longer.
 	Instance(ctx context.Context, account fsm.AccountID, id, what string) (done bool, err error)
 	// Tell sends a message to a notification target.
 	Tell(ctx context.Context, target fsm.NotificationTarget, body []byte) error

@@ -41,7 +41,7 @@ type Config struct {
 	Changed func(...fsm.AnyTable) <-chan struct{}
 	Compute Compute
 	// Assume returns a session of a role for Principal.
-	Assume func(ctx context.Context, role, session string) (*principal.Caller, error)
+	Assume func(ctx context.Context, by principal.Service, role, session string) (*principal.Caller, error)
 	Clock  func() time.Time
 	Rand   io.Reader // safe for concurrent use
 	Log    *slog.Logger

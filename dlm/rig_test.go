@@ -88,7 +88,7 @@ func (r *rig) newService(log *slog.Logger) *Service {
 	return New(Config{
 		Region: ec2test.Region, Control: r.Group, Changed: r.Group.Changed, Compute: r, Clock: r.Now, Rand: ec2test.Random(), Log: log,
 		Leads: func() bool { r.mu.Lock(); defer r.mu.Unlock(); return r.leads },
-		Assume: func(_ context.Context, arn, _ string) (*principal.Caller, error) {
+		Assume: func(_ context.Context, _ principal.Service, arn, _ string) (*principal.Caller, error) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if r.denied != nil {

@@ -109,7 +109,8 @@ func (s *Service) begin(ctx context.Context, x fsm.SnapshotPolicy, at int) (*err
 		return nil, err
 	}
 	e := &errand{Service: s, SnapshotPolicy: x, schedule: schedules(d)[at], details: d, at: at, now: s.cfg.Clock()}
-	e.role, err = s.cfg.Assume(ctx, x.Role, string(x.ID))
+	by := principal.Service{Name: Principal, SourceARN: x.ARN(s.cfg.Region), SourceAccount: string(x.Account)}
+	e.role, err = s.cfg.Assume(ctx, by, x.Role, string(x.ID))
 	return e, err
 }
 

@@ -42,7 +42,7 @@ func (s *Service) AttachVolume(ctx context.Context, c *principal.Caller, in *ec2
 		if err := attachable(v, x, fsm.InstanceID(instance), device); err != nil {
 			return nil, err
 		}
-		if err := s.mayOpen(v, keys, x.Key); err != nil {
+		if err := s.mayOpen(v, keys, x.Key, string(x.ID)); err != nil {
 			return nil, err
 		}
 		return &fsm.AttachVolume{ID: x.ID, Account: base.Account(c), Instance: fsm.InstanceID(instance), Device: device, Now: s.Now()}, operation.DryRun(in.DryRun)

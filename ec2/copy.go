@@ -43,14 +43,15 @@ func (s *Service) copySnapshot(d *fsm.Draft, from fsm.SnapshotID, to copyWish) (
 		return "", errIncomplete(x)
 	case len(x.Key) == 0 && (to.encrypted || encryptsAll(d.View(), owner)):
 		return s.recodeSnapshot(d, x, to)
-	case len(x.Key) > 0:
-		if x.Key, err = s.inheritKey(d.View(), to.keys, x, to.keyWish); err != nil {
-			return "", err
-		}
 	}
 	id, err := s.NewID("snap")
 	if err != nil {
 		return "", err
+	}
+	if to.resource = id; len(x.Key) > 0 {
+		if x.Key, err = s.inheritKey(d.View(), to.keys, x, to.keyWish); err != nil {
+			return "", err
+		}
 	}
 	x.ID, x.Account, x.Volume, x.Direct, x.Timeout = fsm.SnapshotID(id), owner, "", false, 0
 	x.Description, x.Started, x.Completed, x.Public, x.Users, x.Lock, x.Recoded, x.Fast = to.description, s.Now(), s.Now(), false, nil, nil, false, nil

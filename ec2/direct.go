@@ -169,7 +169,7 @@ func (d *Direct) StartSnapshot(ctx context.Context, c *principal.Caller, in *ebs
 func (d *Direct) mayRead(ctx context.Context, c *principal.Caller, x fsm.Snapshot) error {
 	keys := keyUserOf(c, nil)
 	return d.s.withKeys(ctx, keys, func() error {
-		return d.s.Control.View(func(v *fsm.View) error { return d.s.mayOpen(v, keys, x.Key) })
+		return d.s.Control.View(func(v *fsm.View) error { return d.s.mayOpen(v, keys, x.Key, contextID(x)) })
 	})
 }
 

@@ -76,8 +76,8 @@ type ObjectName struct {
 
 // Store is what exports need of S3.
 type Store interface {
-	// Check refuses a bucket that the account does not have.
-	Check(ctx context.Context, account fsm.AccountID, bucket string) error
+	// Check refuses a bucket that the account does not have, or whose KMS key the caller may not use.
+	Check(ctx context.Context, c *principal.Caller, o ObjectName) error
 	// Has tells whether an object is there.
 	Has(ctx context.Context, o ObjectName) (bool, error)
 	// Write makes an object of a file. It calls told with the number of bytes that are stored, at last just before the object appears; an
@@ -106,8 +106,8 @@ type Config struct {
 	OtherZones func() bool
 	Storage    Storage
 	Keys       Keys // nil: no volume can be encrypted
-	// MayUseKey reports whether a caller is allowed an operation of KMS on a key, given by its ARN.
-	MayUseKey func(ctx context.Context, c *principal.Caller, operation, key string) (bool, error)
+	// MayUseKey reports whether the service may use a KMS key on behalf of a caller.
+	MayUseKey func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
 	// Console is the last output of an instance's serial console and when it was written, asked of its node.
 	Console func(ctx context.Context, i fsm.Instance) ([]byte, time.Time, error)
 	// Screen is a picture of an instance's screen as JPEG, asked of its node. With wake, a key is pressed before. The error is ErrNoScreen if
@@ -120,7 +120,7 @@ type Config struct {
 	// Dictionary returns the dictionary with which AWS compresses UefiData, or nil if this node has none.
 	Dictionary func() ([]byte, error)
 	// Objects opens an object of S3 for an import, with its size. Nil where this node serves none.
-	Objects func(ctx context.Context, account fsm.AccountID, bucket, key string) (io.ReadCloser, int64, error)
+	Objects func(ctx context.Context, c *principal.Caller, bucket, key string) (io.ReadCloser, int64, error)
 	// Unpack writes the image files of an appliance's disks to a directory, the root disk first, and removes them after an error.
 	Unpack func(ctx context.Context, ova, dir string, progress func(done, total int64)) (disks []string, err error)
 	// ToRaw makes a raw disk of an image file, which must have the named format unless that is "", told in bytes as it goes on.

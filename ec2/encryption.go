@@ -102,7 +102,7 @@ func (s *Service) ModifyEbsDefaultKmsKeyId(
 	var id fsm.CustomerKeyID
 	err := s.Steps.Read(ctx, func(v *fsm.View) (err error) {
 		if id, err = s.keyNamed(v, base.Account(c), *in.KmsKeyId); err == nil && id != "" {
-			_, err = s.usableKey(v, &keyUser{account: base.Account(c)}, keyUse{id, kmsSeal}) // those who make volumes need the permission
+			_, err = s.usableKey(v, &keyUser{account: base.Account(c)}, keyUse{key: id}) // those who make volumes need the permission
 		}
 		return err
 	})

@@ -58,7 +58,7 @@ func (s *Service) ExportImage(ctx context.Context, c *principal.Caller, in *ec2.
 	if task.ID, err = s.NewID(exportTask); err != nil {
 		return nil, err
 	}
-	row, err := s.beginExport(ctx, task, tags[types.ResourceTypeExportImageTask], once, in.DryRun)
+	row, err := s.beginExport(ctx, c, task, tags[types.ResourceTypeExportImageTask], once, in.DryRun)
 	if err != nil {
 		return nil, err
 	}
@@ -71,8 +71,8 @@ func (s *Service) ExportImage(ctx context.Context, c *principal.Caller, in *ec2.
 }
 
 // beginExport records an export. A client token that was used returns the export that it began, also if its bucket is gone since.
-func (s *Service) beginExport(ctx context.Context, task fsm.ExportTask, tags []fsm.Tag, once *fsm.ClientToken, dry *bool) (row exportRow, err error) {
-	bucket := s.checkBucket(ctx, task)
+func (s *Service) beginExport(ctx context.Context, c *principal.Caller, task fsm.ExportTask, tags []fsm.Tag, once *fsm.ClientToken, dry *bool) (row exportRow, err error) {
+	bucket := s.checkBucket(ctx, c, task)
 	err = s.Decide(ctx, dry, func(d *fsm.Draft) error {
 		made, err := s.Steps.Made(d.View(), once)
 		if err != nil {
@@ -99,11 +99,11 @@ func (s *Service) beginExport(ctx context.Context, task fsm.ExportTask, tags []f
 }
 
 // checkBucket refuses a bucket that the export's account does not have.
-func (s *Service) checkBucket(ctx context.Context, task fsm.ExportTask) error {
+func (s *Service) checkBucket(ctx context.Context, c *principal.Caller, task fsm.ExportTask) error {
 	if !s.exports() {
 		return base.Bad(base.CodeUnsupported, "This node does not export: ask one that serves S3.")
 	}
-	err := s.cfg.Store.Check(ctx, task.Account, task.Bucket)
+	err := s.cfg.Store.Check(ctx, c, objectOf(task))
 	if isRefusal(err) {
 		return base.Bad("InvalidParameter", "The image cannot be exported to bucket %s: %v", task.Bucket, err)
 	}

@@ -18,6 +18,7 @@ import (
 	"hive/ec2/ec2test"
 	"hive/fsm"
 	"hive/iam/actions"
+	"hive/iam/principal"
 )
 
 // storedFile is a file that was exported: its size, and the first byte of each block that is not empty.
@@ -35,8 +36,8 @@ type memStore struct {
 	during     func(ctx context.Context, done int64) error // called within writes
 }
 
-func (m *memStore) Check(_ context.Context, account fsm.AccountID, bucket string) error {
-	if account != ec2test.AliceID || bucket != "disks" {
+func (m *memStore) Check(_ context.Context, _ *principal.Caller, o ObjectName) error {
+	if o.Account != ec2test.AliceID || o.Bucket != "disks" {
 		return protocol.Errorf(403, "AccessDenied", "Access Denied")
 	}
 	return nil

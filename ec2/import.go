@@ -82,7 +82,7 @@ func (s *Service) task(ctx context.Context, c *principal.Caller, prefix string, 
 	if !s.imports() {
 		return fsm.ImportTask{}, base.Bad(base.CodeUnsupported, "This node does not import: ask one that serves S3.")
 	}
-	body, size, err := s.cfg.Objects(ctx, base.Account(c), bucket, key)
+	body, size, err := s.cfg.Objects(ctx, c, bucket, key) // also checks that the caller may use its KMS key
 	if err != nil {
 		if isRefusal(err) {
 			return fsm.ImportTask{}, base.Bad("InvalidParameter", "The object %s of bucket %s cannot be read: %v", key, bucket, err)

@@ -21,6 +21,7 @@ import (
 	"hive/ec2/ec2test"
 	"hive/fsm"
 	"hive/iam/actions"
+	"hive/iam/principal"
 )
 
 // importRig is a storageRig whose node imports objects of one bucket, which hold raw disks.
@@ -38,9 +39,9 @@ func newImportRig(t testing.TB) *importRig {
 	r.store = &memStore{objects: map[string]storedFile{}, unfinished: map[string]bool{}}
 	cfg.Store, cfg.Blocks, cfg.FromRaw = r.store, r.storage, fromRaw
 	cfg.Scratch = t.TempDir()
-	cfg.Objects = func(_ context.Context, who fsm.AccountID, bucket, key string) (io.ReadCloser, int64, error) {
+	cfg.Objects = func(_ context.Context, who *principal.Caller, bucket, key string) (io.ReadCloser, int64, error) {
 		b, ok := r.objects[key]
-		if who != ec2test.AliceID || bucket != "disks" || !ok {
+		if who.Account != ec2test.AliceID || bucket != "disks" || !ok {
 			return nil, 0, protocol.Errorf(404, "NoSuchKey", "The specified key does not exist.")
 		}
 		return io.NopCloser(bytes.NewReader(b)), int64(len(b)), nil

@@ -12,6 +12,7 @@ import (
 
 	"hive/ec2/blockdevice"
 	"hive/fsm"
+	"hive/iam/principal"
 	"hive/internal/gpt"
 	"hive/internal/supervise"
 	"hive/internal/tick"
@@ -240,7 +241,7 @@ func (s *Service) stage(ctx context.Context, task *fsm.ImportTask, message strin
 
 // fetchDisks reads the object to a file and makes raw disks of it. It returns their files' names.
 func (s *Service) fetchDisks(ctx context.Context, task *fsm.ImportTask, dir string) (raw []string, err error) {
-	body, size, err := s.cfg.Objects(ctx, task.Account, task.Bucket, task.Key)
+	body, size, err := s.cfg.Objects(ctx, principal.RootOf(string(task.Account), s.Region), task.Bucket, task.Key)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"hive/ec2/base"
 	"hive/ec2/blockdevice"
+	"hive/ec2/launchtemplate"
 	"hive/ec2/network"
 	"hive/fsm"
 )
@@ -160,7 +161,7 @@ func imageToRun(v *fsm.View, l *launch) (fsm.Image, error) {
 		return image, base.Bad("InvalidAMIID.Unavailable", "The image ID '%s' is not available: it is %s.", l.image, state)
 	}
 	if l.typ.Name == "" {
-		l.typ, _ = typeNamed(defaultType(image.Arch))
+		l.typ, _ = typeNamed(launchtemplate.DefaultType(image.Arch))
 	}
 	if err := l.checkCPU(); err != nil {
 		return image, err
@@ -375,7 +376,7 @@ func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInsta
 	}
 	for i := range cmd.Volumes { // in the order of a.volumes for each instance
 		asked := a.volumes[i%len(a.volumes)]
-		if err := s.encrypt(v, l.keys, &cmd.Volumes[i], keyWish{asked.Encrypted, asked.Key}); err != nil {
+		if err := s.encrypt(v, l.keys, &cmd.Volumes[i], keyWish{encrypted: asked.Encrypted, key: asked.Key}); err != nil {
 			return nil, err
 		}
 	}

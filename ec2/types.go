@@ -109,14 +109,6 @@ func typeNamed(name string) (instanceType, bool) {
 	return instanceTypes[i], true
 }
 
-// defaultType is what an instance is when its request does not say, as in EC2; of another architecture the like.
-func defaultType(arch string) string {
-	if arch == archARM {
-		return "t4g.small"
-	}
-	return "t3.micro"
-}
-
 // checkType refuses a name that is no type's.
 func checkType(name string) (instanceType, error) {
 	t, ok := typeNamed(name)

@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -50,8 +51,34 @@ func keyUserOf(c *principal.Caller, dry *bool) *keyUser {
 
 // keyUse is an operation of KMS on a key. As an error, it means that nobody has asked yet whether the caller may.
 type keyUse struct {
-	key       fsm.CustomerKeyID
+	key       fsm.CustomerKeyID // "" for the AWS managed key
 	operation string
+	resource  string // id of the volume or snapshot, for the encryption context
+}
+
+// once returns what an authorization is remembered by. New resources get other random ids with each repetition of a
+// decision, so the first id stands for all of them.
+func (k keyUse) once() keyUse {
+	if k.operation == kmsSeal {
+		k.resource = ""
+	}
+	return k
+}
+
+// contextID returns the id in a snapshot's encryption context: that of its volume, if it was taken of one.
+func contextID(x fsm.Snapshot) string {
+	if x.Volume == "" || x.Direct || x.Recoded {
+		return string(x.ID)
+	}
+	return string(x.Volume)
+}
+
+// may returns use as an error until the caller is authorized. No policy can deny the AWS managed key to the root user.
+func (u *keyUser) may(use keyUse) error {
+	if u.caller == nil || u.allowed[use.once()] || use.key == "" && u.caller.Root {
+		return nil
+	}
+	return use
 }
 
 func (k keyUse) Error() string { return "kms:" + k.operation + " is not authorized yet" }
@@ -81,24 +108,31 @@ func (s *Service) withKeys(ctx context.Context, u *keyUser, decide func() error)
 }
 
 func (s *Service) authorizeKey(ctx context.Context, u *keyUser, use keyUse) error {
-	arn := s.customerKeyARN(u.account, use.key)
-	may, err := s.cfg.MayUseKey(ctx, u.caller, use.operation, arn)
+	ask := principal.KeyUse{Operation: use.operation, Context: map[string]string{"aws:ebs:id": use.resource}}
+	if use.key != "" {
+		ask.Key = s.customerKeyARN(u.account, use.key)
+	}
+	may, err := s.cfg.MayUseKey(ctx, u.caller, ask)
 	if err != nil {
 		return err
 	}
 	if !may {
 		return protocol.Errorf(http.StatusForbidden, "UnauthorizedOperation",
-			"You are not authorized to perform this operation. It needs the permission kms:%s on %s.", use.operation, arn)
+			"You are not authorized to perform this operation. It needs the permission kms:%s on %s.",
+			use.operation, cmp.Or(ask.Key, defaultKey))
 	}
 	if u.allowed == nil {
 		u.allowed = map[keyUse]bool{}
 	}
-	u.allowed[use] = true
+	u.allowed[use.once()] = true
 	return nil
 }
 
-// usableKey returns a key of KMS if it is enabled and the caller may use it.
+// usableKey returns a key of KMS if it is enabled and the caller may use it. The AWS managed key is nil.
 func (s *Service) usableKey(v *fsm.View, u *keyUser, use keyUse) (*fsm.CustomerKey, error) {
+	if use.key == "" {
+		return nil, u.may(use)
+	}
 	x, ok := fsm.CustomerKeys.Get(v, use.key)
 	state := ""
 	switch {
@@ -108,21 +142,19 @@ func (s *Service) usableKey(v *fsm.View, u *keyUser, use keyUse) (*fsm.CustomerK
 		state = "pending deletion. Cancel that and enable it"
 	case x.Disabled:
 		state = "disabled. Enable it"
-	case u.caller != nil && !u.allowed[use]:
-		return nil, use
 	default:
-		return &x, nil
+		return &x, u.may(use)
 	}
 	return nil, base.Bad("CustomerKeyHasBeenRevoked", "The KMS key cannot be accessed: %s is %s.", s.customerKeyARN(u.account, use.key), state)
 }
 
 // mayOpen refuses a request that gets at encrypted data, unless their key is usable.
-func (s *Service) mayOpen(v *fsm.View, u *keyUser, sealed []byte) error {
-	id, ok := fsm.KeyOf(sealed)
-	if !ok {
+func (s *Service) mayOpen(v *fsm.View, u *keyUser, sealed []byte, resource string) error {
+	if len(sealed) == 0 {
 		return nil
 	}
-	_, err := s.usableKey(v, u, keyUse{id, kmsOpen})
+	id, _ := fsm.KeyOf(sealed)
+	_, err := s.usableKey(v, u, keyUse{id, kmsOpen, resource})
 	return err
 }
 
@@ -137,7 +169,7 @@ func (s *Service) mayStart(ctx context.Context, c *principal.Caller, ids []strin
 					continue
 				}
 				for _, x := range fsm.VolumesOf(v, i.ID) {
-					if err := s.mayOpen(v, keys, x.Key); err != nil {
+					if err := s.mayOpen(v, keys, x.Key, string(x.ID)); err != nil {
 						return err
 					}
 				}
@@ -152,6 +184,10 @@ func (s *Service) keyNamed(v *fsm.View, account fsm.AccountID, name string) (fsm
 	if name == defaultKey || strings.HasSuffix(name, ":"+defaultKey) {
 		return "", nil
 	}
+	ring, ok := fsm.KeyRings.Get(v, account)
+	if ok && (name == ring.ID || name == s.customerKeyARN(account, fsm.CustomerKeyID(ring.ID))) {
+		return "", nil
+	}
 	x, ok := fsm.FindCustomerKey(v, account, name)
 	if !ok {
 		return "", base.Invalid("The account has no KMS key '%s'. Give the id, an alias or the ARN of one of its keys.", name)
@@ -163,10 +199,11 @@ func (s *Service) keyNamed(v *fsm.View, account fsm.AccountID, name string) (fsm
 type keyWish struct {
 	encrypted bool
 	key       string // as the request names it; "" for the source's, or else the account's default
+	resource  string // id of the new volume or snapshot, once it has one
 }
 
 func keyWishOf(encrypted *bool, key *string) keyWish {
-	return keyWish{aws.ToBool(encrypted), aws.ToString(key)}
+	return keyWish{encrypted: aws.ToBool(encrypted), key: aws.ToString(key)}
 }
 
 // check refuses a key without encryption.
@@ -180,6 +217,7 @@ func (w keyWish) check() error {
 // encrypt gives a new volume the key of its data if it is encrypted: because the request says so, because the account's settings do, or
 // because its snapshot is. It is the last step of a decision, so that a request which is refused makes no key.
 func (s *Service) encrypt(v *fsm.View, u *keyUser, x *fsm.Volume, wish keyWish) (err error) {
+	wish.resource = cmp.Or(string(x.Builder), string(x.ID))
 	if from, ok := fsm.Snapshots.Get(v, x.Snapshot); ok && len(from.Key) > 0 {
 		x.Key, err = s.inheritKey(v, u, from, wish)
 		return err
@@ -194,32 +232,31 @@ func (s *Service) encrypt(v *fsm.View, u *keyUser, x *fsm.Volume, wish keyWish) 
 			return err
 		}
 	}
-	x.Key, err = s.sealKey(v, u, with, x.Lineage, func() ([]byte, error) { return s.cfg.Keys.Draw(fsm.VolumeKeySize) })
+	use := keyUse{with, kmsSeal, wish.resource}
+	x.Key, err = s.sealKey(v, u, use, x.Lineage, func() ([]byte, error) { return s.cfg.Keys.Draw(fsm.VolumeKeySize) })
 	return err
 }
 
 // inheritKey returns the sealed key of what is made of an encrypted snapshot. They share their data, and so its key. The request can have
 // another key seal it.
 func (s *Service) inheritKey(v *fsm.View, u *keyUser, from fsm.Snapshot, wish keyWish) ([]byte, error) {
-	if err := s.mayOpen(v, u, from.Key); err != nil || wish.key == "" {
+	if err := s.mayOpen(v, u, from.Key, contextID(from)); err != nil || wish.key == "" {
 		return from.Key, err
 	}
 	with, err := s.keyNamed(v, u.account, wish.key)
 	if has, _ := fsm.KeyOf(from.Key); err != nil || with == has {
 		return from.Key, err
 	}
-	return s.sealKey(v, u, with, from.Lineage, func() ([]byte, error) {
+	return s.sealKey(v, u, keyUse{with, kmsSeal, wish.resource}, from.Lineage, func() ([]byte, error) {
 		return s.cfg.Keys.Open(v, from.Account, fsm.VolumeKeyUse(from.Lineage), from.Key)
 	})
 }
 
-// sealKey seals a data key of a lineage with a key of KMS, or with the account's key ring if with is "".
-func (s *Service) sealKey(v *fsm.View, u *keyUser, with fsm.CustomerKeyID, lineage string, dataKey func() ([]byte, error)) (_ []byte, err error) {
-	var customer *fsm.CustomerKey
-	if with != "" {
-		if customer, err = s.usableKey(v, u, keyUse{with, kmsSeal}); err != nil {
-			return nil, err
-		}
+// sealKey seals a data key of a lineage with a key of KMS, or with the account's key ring if use names none.
+func (s *Service) sealKey(v *fsm.View, u *keyUser, use keyUse, lineage string, dataKey func() ([]byte, error)) (_ []byte, err error) {
+	customer, err := s.usableKey(v, u, use)
+	if err != nil {
+		return nil, err
 	}
 	if u.dry {
 		return nil, nil

@@ -26,8 +26,8 @@ type keyRig struct {
 
 func newKeyRig(t *testing.T) *keyRig {
 	r := &keyRig{storageRig: newStorageRig(t)}
-	r.service.cfg.MayUseKey = func(_ context.Context, _ *principal.Caller, operation, _ string) (bool, error) {
-		return !slices.Contains(r.denied, operation), nil
+	r.service.cfg.MayUseKey = func(_ context.Context, _ *principal.Caller, use principal.KeyUse) (bool, error) {
+		return use.Key == "" || !slices.Contains(r.denied, use.Operation), nil
 	}
 	return r
 }

@@ -28,6 +28,9 @@ type Network interface {
 
 // Config is what a Service needs.
 type Config struct {
+	// LinkRole creates an account's service-linked role, unless it exists. It is nil where there is no IAM.
+	LinkRole func(ctx context.Context, account fsm.AccountID, service string) error
+
 	Region  string
 	Control operation.Group // the control group
 	Leads   func() bool     // whether this node leads it, and so removes targets whose time is over

@@ -73,6 +73,12 @@ func (s *Service) CreateLoadBalancer(ctx context.Context, c *principal.Caller, i
 	if err != nil {
 		return nil, err
 	}
+	if s.cfg.LinkRole != nil {
+		// The load balancer works without the role, and the next one tries again.
+		if err := s.cfg.LinkRole(ctx, made.Account, principal.BalancingService); err != nil {
+			s.cfg.Log.WarnContext(ctx, "cannot create the service-linked role", "account", made.Account, "err", err)
+		}
+	}
 	out := &sdk.CreateLoadBalancerOutput{}
 	return out, s.read(ctx, func(d *fsm.Draft) error {
 		x, _ := fsm.LoadBalancers.Read(d, made.Key())

@@ -26,6 +26,8 @@ type FlowLog struct {
 	Partitions bool   `cbor:"12,keyasint,omitempty"`
 	Created    int64  `cbor:"13,keyasint"`           // Unix ms
 	Failure    string `cbor:"14,keyasint,omitempty"` // why the last records could not be delivered
+	// AsRole says that Role must allow the delivery to Group. Flow logs from before level 3 do not use their role.
+	AsRole bool `cbor:"15,keyasint,omitempty"`
 }
 
 // FlowLogs are the flow logs of all accounts.

@@ -35,6 +35,10 @@ type ParameterVersion struct {
 	Modified       int64       `cbor:"10,keyasint"` // Unix ms
 	ModifiedBy     string      `cbor:"11,keyasint"` // ARN of the caller
 	Labels         []string    `cbor:"12,keyasint,omitempty"`
+
+	// CustomerKey is the KMS key that has encrypted the value inside Sealed; "" for the AWS managed key.
+	CustomerKey CustomerKeyID `cbor:"13,keyasint,omitempty"`
+	KeyName     string        `cbor:"14,keyasint,omitempty"` // as the request named that key
 }
 
 // Key returns the version's key in ParameterVersions. It sorts by number.

@@ -29,6 +29,9 @@ type ScalingGroup struct {
 	Failed     int                `cbor:"15,keyasint,omitempty"` // launches that have failed one after the other
 	Retry      int64              `cbor:"16,keyasint,omitempty"` // Unix ms: no launch before
 	History    uint64             `cbor:"17,keyasint,omitempty"` // number of its last ScalingActivity
+
+	// AsRole says that the group launches as its service-linked role. Groups from before level 3 act as the account.
+	AsRole bool `cbor:"18,keyasint,omitempty"`
 }
 
 // Statuses of activities, as the API names them.

@@ -230,13 +230,34 @@ func (s *Service) CreateServiceLinkedRole(ctx context.Context, c *principal.Call
 	return &awsiam.CreateServiceLinkedRoleOutput{Role: &out}, nil
 }
 
+// EnsureLinkedRole creates an account's default role for one of Hive's services, unless it exists. Errors:
+// LimitExceeded, and InvalidInput if another role has its name.
+func (s *Service) EnsureLinkedRole(ctx context.Context, account fsm.AccountID, service string) error {
+	exists := false
+	find := func(v *fsm.View) error {
+		_, exists = fsm.RoleByARN(v, account, principal.LinkedRoleARN(string(account), service))
+		return nil
+	}
+	if err := s.read(ctx, find); err != nil || exists {
+		return err
+	}
+	in := &awsiam.CreateServiceLinkedRoleInput{
+		AWSServiceName: &service, Description: aws.String("The default service-linked role of " + service + "."),
+	}
+	_, refused := s.CreateServiceLinkedRole(ctx, &principal.Caller{Account: string(account), ARN: service}, in)
+	if err := s.read(ctx, find); err != nil || exists { // another request may have been faster
+		return err
+	}
+	return refused
+}
+
 func isManaged(arn string) bool {
 	_, ok := awspolicy.ByARN(arn)
 	return ok
 }
 
-// DeleteServiceLinkedRole deletes a service-linked role and returns the id of a task. The task is complete at once, since no
-// service of Hive uses such a role. Errors: NoSuchEntity.
+// DeleteServiceLinkedRole deletes a service-linked role and returns the id of a task. The task is complete at once. A
+// service creates its default role again when it needs it. Errors: NoSuchEntity.
 func (s *Service) DeleteServiceLinkedRole(ctx context.Context, c *principal.Caller, in *awsiam.DeleteServiceLinkedRoleInput) (*awsiam.DeleteServiceLinkedRoleOutput, error) {
 	var role fsm.Role
 	var attached []fsm.PolicyAttachment

@@ -179,3 +179,17 @@ func TestClaimsOfAnotherCaseDoNotStandForWhoATokenIsOf(t *testing.T) {
 	}
 	ok(p.assume(role, p.token(claims{"SUB": "x", "sub": "admin", "aud": "other"})))(t)
 }
+
+func TestATokenCanListItsRoles(t *testing.T) {
+	w := newWire(t)
+	p := newIDP(w)
+	p.publish("k1")
+	role := w.role(home, "web", trusts(trustIDP, webs, `{"Bool":{"sts:RoleAuthorizedByIdp":"true"}}`), nil)
+	const claim = "https://aws.amazon.com/roles"
+	ok(p.assume(role, p.token(claims{claim: []string{role + "2", role}})))(t)
+	for code, more := range map[string]claims{"AccessDenied": nil, "InvalidIdentityToken": {claim: role + "2"}} {
+		if _, err := p.assume(role, p.token(more)); err == nil || !strings.Contains(err.Error(), code) {
+			t.Errorf("%v, want %s", err, code)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"hive/awsd/kmsapi"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/iam/policy"
 	"hive/iam/principal"
 )
 
@@ -55,15 +56,15 @@ func (s *Service) CreateKey(ctx context.Context, c *principal.Caller, in *sdk.Cr
 		return nil, err
 	}
 	x := fsm.CustomerKey{ID: id, Account: account(c), Description: aws.ToString(in.Description), Created: s.cfg.Clock().UnixMilli(), Tags: tags, Policy: aws.ToString(in.Policy)}
-	if x.Policy == "" {
-		x.Policy = defaultPolicy(x.Account)
+	bypass := in.BypassPolicyLockoutSafetyCheck
+	if x.Policy == "" { // the default policy locks nobody out
+		x.Policy, bypass = policy.DefaultForKey(c.Account), true
 	}
 	if err := s.cfg.Keys.Renew(&x); err != nil {
 		return nil, err
 	}
 	err = s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		var err error
-		if x.Trusted, err = s.readPolicy(v, x.Policy); err != nil {
+		if err := s.checkPolicy(v, c, &x, bypass); err != nil {
 			return nil, err
 		}
 		d := fsm.NewDraft(v)
@@ -249,14 +250,16 @@ func (s *Service) UntagResource(ctx context.Context, c *principal.Caller, in *sd
 func (s *Service) ListResourceTags(ctx context.Context, c *principal.Caller, in *sdk.ListResourceTagsInput) (*sdk.ListResourceTagsOutput, error) {
 	var tags []fsm.Tag
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
-		x, err := s.find(v, c, in.KeyId)
-		tags = x.Tags
+		x, err := s.inspect(v, c, in.KeyId)
+		tags = slices.Clone(x.Tags)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	tags, next, err := page(tags, in.Limit, in.Marker, func(t fsm.Tag) string { return t.Key })
+	name := func(t fsm.Tag) string { return t.Key }
+	operation.SortByKey(tags, name)
+	tags, next, err := page(tags, in.Limit, in.Marker, name)
 	return &sdk.ListResourceTagsOutput{NextMarker: next, Truncated: next != nil, Tags: operation.Each(tags, func(t fsm.Tag) types.Tag {
 		return types.Tag{TagKey: &t.Key, TagValue: &t.Value}
 	})}, err

@@ -35,6 +35,8 @@ type Config struct {
 	Log         *slog.Logger
 	// ReadPolicy parses and checks the policy of a key. Errors are *policy.MalformedError.
 	ReadPolicy func(v *fsm.View, text string) ([]fsm.Trusted, error)
+	// MayPutPolicy tells whether the caller could replace the policy of a key, once the key is stored as given.
+	MayPutPolicy func(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error)
 }
 
 // Service answers the operations: one method for each.
@@ -130,6 +132,16 @@ func (s *Service) find(v *fsm.View, c *principal.Caller, id *string) (fsm.Custom
 		return fsm.CustomerKey{}, bad("UnsupportedOperationException", "Only services use the key %s. Create a key of your own.", text)
 	}
 	return fsm.CustomerKey{}, s.notFound(c, text)
+}
+
+// inspect is find for operations that only read. They also answer for the AWS managed key.
+func (s *Service) inspect(v *fsm.View, c *principal.Caller, id *string) (fsm.CustomerKey, error) {
+	x, ok := serviceKey(v, account(c), aws.ToString(id))
+	if !ok {
+		return s.find(v, c, id)
+	}
+	x.Policy = fmt.Sprintf(managedPolicy, c.Account, s.cfg.Region)
+	return x, nil
 }
 
 func (s *Service) notFound(c *principal.Caller, text string) error {

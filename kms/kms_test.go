@@ -19,10 +19,12 @@ import (
 	"hive/awsd"
 	"hive/awsd/catalogue/cataloguetest"
 	"hive/awsd/kmsapi"
+	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 	"hive/fsm"
 	"hive/iam/access"
 	"hive/iam/actions"
+	"hive/iam/principal"
 	"hive/internal/keystore"
 	"hive/internal/seal"
 )
@@ -45,6 +47,10 @@ func newRig(t *testing.T) *rig {
 	r.service = New(Config{
 		Region: ec2test.Region, Control: r.Group, Keys: keystore.New(keystore.Config{Group: r.Group, Sealer: box, Clock: clock, Rand: rand.Reader}),
 		Clock: clock, Rand: rand.Reader, Log: slog.New(slog.NewTextHandler(t.Output(), nil)), ReadPolicy: access.ReadKeyPolicy,
+		MayPutPolicy: func(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error) {
+			need := protocol.Access{Action: "kms:PutKeyPolicy", Resource: *r.service.keyARN(x)}
+			return access.NewAuthorizer(r.Group, box, clock).KeyPolicyAllows(v, c, x.Policy, need)
+		},
 	})
 	door := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},

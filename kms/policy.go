@@ -19,46 +19,54 @@ const policyName = "default"
 // maxPolicy is the largest policy in bytes.
 const maxPolicy = 32 << 10
 
-// defaultPolicy leaves all decisions to the account's own policies.
-func defaultPolicy(owner fsm.AccountID) string {
-	return `{
+// managedPolicy describes who may use the AWS managed key. Its arguments are the account and the region.
+const managedPolicy = `{
   "Version" : "2012-10-17",
-  "Id" : "key-default-1",
   "Statement" : [ {
-    "Sid" : "Enable IAM User Permissions",
     "Effect" : "Allow",
-    "Principal" : {
-      "AWS" : "arn:aws:iam::` + string(owner) + `:root"
-    },
-    "Action" : "kms:*",
+    "Principal" : { "AWS" : "*" },
+    "Action" : [ "kms:Encrypt", "kms:Decrypt", "kms:GenerateDataKey*" ],
+    "Resource" : "*",
+    "Condition" : { "StringEquals" : {
+      "kms:CallerAccount" : "%[1]s",
+      "kms:ViaService" : [ "ec2.%[2]s.amazonaws.com", "s3.%[2]s.amazonaws.com", "ssm.%[2]s.amazonaws.com" ]
+    } }
+  }, {
+    "Effect" : "Allow",
+    "Principal" : { "AWS" : "arn:aws:iam::%[1]s:root" },
+    "Action" : [ "kms:Describe*", "kms:Get*", "kms:List*" ],
     "Resource" : "*"
   } ]
 }`
-}
 
-// readPolicy checks a policy. It returns the users and roles that the policy names.
-func (s *Service) readPolicy(v *fsm.View, text string) ([]fsm.Trusted, error) {
-	trusted, err := s.cfg.ReadPolicy(v, text)
-	if malformed := (*policy.MalformedError)(nil); errors.As(err, &malformed) {
-		return nil, bad("MalformedPolicyDocumentException", "The policy cannot be read: %s", strings.TrimSpace(malformed.Message+" "+malformed.Detail))
+// checkPolicy checks the new policy of a key and records the users and roles that it names. Unless bypass is set, it
+// refuses a policy that the caller could not replace.
+func (s *Service) checkPolicy(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey, bypass bool) (err error) {
+	if len(x.Policy) > maxPolicy {
+		return bad("LimitExceededException", "The policy has more than %d bytes.", maxPolicy)
 	}
-	return trusted, err
+	x.Trusted, err = s.cfg.ReadPolicy(v, x.Policy)
+	if malformed := (*policy.MalformedError)(nil); errors.As(err, &malformed) {
+		return bad("MalformedPolicyDocumentException", "The policy cannot be read: %s", strings.TrimSpace(malformed.Message+" "+malformed.Detail))
+	}
+	if err != nil || bypass {
+		return err
+	}
+	if may, err := s.cfg.MayPutPolicy(v, c, x); err != nil || may {
+		return err
+	}
+	return bad("MalformedPolicyDocumentException",
+		"The new key policy will not allow you to update the key policy in the future.")
 }
 
-// PutKeyPolicy replaces the policy of a key.
+// PutKeyPolicy replaces the policy of a key, in any state: cancelling a deletion may need a new policy first.
 func (s *Service) PutKeyPolicy(ctx context.Context, c *principal.Caller, in *sdk.PutKeyPolicyInput) (*sdk.PutKeyPolicyOutput, error) {
 	if err := checkPolicyName(in.PolicyName); err != nil {
 		return nil, err
 	}
-	if len(*in.Policy) > maxPolicy {
-		return nil, bad("LimitExceededException", "The policy has more than %d bytes.", maxPolicy)
-	}
-	_, err := s.change(ctx, c, in.KeyId, func(d *fsm.Draft, x *fsm.CustomerKey) (_ bool, err error) {
+	_, err := s.change(ctx, c, in.KeyId, func(d *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
 		x.Policy = *in.Policy
-		if x.Trusted, err = s.readPolicy(d.View(), x.Policy); err != nil {
-			return false, err
-		}
-		return true, s.notPending(x)
+		return true, s.checkPolicy(d.View(), c, x, in.BypassPolicyLockoutSafetyCheck)
 	})
 	return &sdk.PutKeyPolicyOutput{}, err
 }
@@ -77,7 +85,7 @@ func (s *Service) GetKeyPolicy(ctx context.Context, c *principal.Caller, in *sdk
 	}
 	out := &sdk.GetKeyPolicyOutput{PolicyName: aws.String(policyName)}
 	return out, s.steps.Read(ctx, func(v *fsm.View) error {
-		x, err := s.find(v, c, in.KeyId)
+		x, err := s.inspect(v, c, in.KeyId)
 		out.Policy = aws.String(x.PolicyNow(v))
 		return err
 	})
@@ -86,7 +94,7 @@ func (s *Service) GetKeyPolicy(ctx context.Context, c *principal.Caller, in *sdk
 // ListKeyPolicies returns the name of the only policy.
 func (s *Service) ListKeyPolicies(ctx context.Context, c *principal.Caller, in *sdk.ListKeyPoliciesInput) (*sdk.ListKeyPoliciesOutput, error) {
 	return &sdk.ListKeyPoliciesOutput{PolicyNames: []string{policyName}}, s.steps.Read(ctx, func(v *fsm.View) error {
-		_, err := s.find(v, c, in.KeyId)
+		_, err := s.inspect(v, c, in.KeyId)
 		return err
 	})
 }

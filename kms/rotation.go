@@ -60,7 +60,7 @@ func (s *Service) DisableKeyRotation(ctx context.Context, c *principal.Caller, i
 func (s *Service) GetKeyRotationStatus(ctx context.Context, c *principal.Caller, in *sdk.GetKeyRotationStatusInput) (*sdk.GetKeyRotationStatusOutput, error) {
 	out := &sdk.GetKeyRotationStatusOutput{}
 	return out, s.steps.Read(ctx, func(v *fsm.View) error {
-		x, err := s.find(v, c, in.KeyId)
+		x, err := s.inspect(v, c, in.KeyId)
 		if err != nil {
 			return err
 		}

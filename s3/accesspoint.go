@@ -261,9 +261,13 @@ func (s *Service) AccessPoint(name string) *principal.AccessPoint {
 	if err != nil || !ok { // the request itself will report an unreadable state
 		return nil
 	}
+	var tags []principal.Tag
+	for _, t := range p.Tags {
+		tags = append(tags, principal.Tag{Key: t.Key, Value: t.Value})
+	}
 	return &principal.AccessPoint{
 		ARN: p.Resource(s.cfg.Region), Account: string(p.Account), Name: p.Name, Alias: name == p.Alias, VPC: string(p.VPC), Bucket: string(p.Bucket),
-		Owner: string(p.Owner), BlocksACLs: p.Block.BlockACLs, IgnoresACLs: p.Block.IgnoreACLs,
+		Owner: string(p.Owner), BlocksACLs: p.Block.BlockACLs, IgnoresACLs: p.Block.IgnoreACLs, Tags: tags,
 	}
 }
 

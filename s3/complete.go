@@ -126,7 +126,7 @@ func (s *Service) planCompletion(ctx context.Context, q *completion) (*fsm.Compl
 	if err != nil || q.done != nil {
 		return nil, err
 	}
-	if err := s.mayComplete(ctx, q.scope, u, customerKey{q.in.SSECustomerAlgorithm, q.in.SSECustomerKey, q.in.SSECustomerKeyMD5}); err != nil {
+	if err := s.mayComplete(ctx, objectScope{q.scope, q.key}, u, customerKey{q.in.SSECustomerAlgorithm, q.in.SSECustomerKey, q.in.SSECustomerKeyMD5}); err != nil {
 		return nil, err
 	}
 	cmd.Object = fsm.Object{ObjectHeaders: u.ObjectHeaders, Upload: q.id, Lock: u.Lock, Crypt: u.Crypt}

@@ -146,7 +146,7 @@ func (s *Service) CopyObject(ctx context.Context, c *principal.Caller, in *sdk.C
 	if sum == nil {
 		sum = cmp.Or(algorithmOf(a.object.Sum.Alg), defaultSum)
 	}
-	crypt, err := s.encrypt(ctx, sc, wish)
+	crypt, err := s.encrypt(ctx, objectScope{sc, t.key}, wish)
 	if err != nil {
 		return nil, err
 	}

@@ -1,10 +1,14 @@
 package s3
 
 import (
+	"cmp"
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"hive/fsm"
 	"hive/iam/principal"
@@ -58,27 +62,91 @@ func (s *Service) kmsKey(ctx context.Context, owner fsm.AccountID, name string) 
 	return found, err
 }
 
-// mayUse refuses a key that does not encrypt now, and a caller who may not use it. operation is GenerateDataKey or Decrypt.
-func (s *Service) mayUse(ctx context.Context, c *principal.Caller, x *fsm.CustomerKey, operation string) error {
-	arn := s.keyARN(x.Account, "key/"+string(x.ID))
-	if x.Deletion != 0 {
-		return pendingKMSKey.says(arn + " is pending deletion.")
+// objectScope is a scope with the key of an object, which is a part of its encryption context.
+type objectScope struct {
+	scope
+	key string
+}
+
+// keyUse returns a request to KMS for the object. Its encryption context has the client's pairs and the ARN of the
+// object, or of the bucket if the object has an S3 Bucket Key.
+func (sc objectScope) keyUse(operation string, c *fsm.Crypt) (principal.KeyUse, error) {
+	pairs, err := decodeContext(c.Context)
+	if err != nil {
+		return principal.KeyUse{}, fmt.Errorf("encryption context: %w", err)
 	}
-	if x.Disabled {
-		return disabledKMSKey.says(arn + " is disabled.")
+	const arnKey = "aws:s3:arn"
+	out := map[string]string{arnKey: sc.bucket.Resource()}
+	if !c.BucketKey {
+		out[arnKey] += "/" + sc.key
 	}
-	may, err := s.cfg.MayUseKey(ctx, c, operation, arn)
+	for name, value := range pairs {
+		if strings.ToLower(name) != arnKey { // as condition keys are compared; a client cannot claim another object
+			out[name] = value
+		}
+	}
+	return principal.KeyUse{Operation: operation, Context: out}, nil
+}
+
+// decodeContext reads an encryption context as requests have it: JSON in base64.
+func decodeContext(header string) (pairs map[string]string, err error) {
+	text, err := base64.StdEncoding.DecodeString(header)
+	if err == nil && header != "" {
+		err = json.Unmarshal(text, &pairs)
+	}
+	return pairs, err
+}
+
+// mayUse refuses a key that is not enabled, and a caller who may not use it. x is nil for the AWS managed key.
+func (s *Service) mayUse(ctx context.Context, sc objectScope, c *fsm.Crypt, x *fsm.CustomerKey, op string) error {
+	if c.Kind != fsm.SSEKMS {
+		return nil
+	}
+	use, err := sc.keyUse(op, c)
+	if err != nil {
+		return err
+	}
+	if x != nil {
+		use.Key = s.keyARN(x.Account, "key/"+string(x.ID))
+		if x.Deletion != 0 {
+			return pendingKMSKey.says(use.Key + " is pending deletion.")
+		}
+		if x.Disabled {
+			return disabledKMSKey.says(use.Key + " is disabled.")
+		}
+	}
+	may, err := s.cfg.MayUseKey(ctx, sc.caller, use)
 	if err == nil && !may {
-		err = accessDenied.says("Access Denied: the request needs the permission kms:" + operation + " on " + arn + ".")
+		name := cmp.Or(use.Key, managedKey)
+		err = accessDenied.says("Access Denied: the request needs the permission kms:" + op + " on " + name + ".")
 	}
 	return err
 }
 
-// encryptUnder draws a data key and seals it with a key of KMS.
-func (s *Service) encryptUnder(ctx context.Context, c *principal.Caller, x *fsm.CustomerKey, use string) (sealed, key []byte, err error) {
-	if err := s.mayUse(ctx, c, x, "GenerateDataKey"); err != nil {
-		return nil, nil, err
+// MayEncrypt refuses a caller who may not use the KMS key of a bucket's default encryption for an object.
+func (s *Service) MayEncrypt(ctx context.Context, c *principal.Caller, bucket fsm.BucketName, key string) error {
+	_, err := s.encrypt(ctx, objectScope{scope{caller: c, bucket: bucket}, key}, cryptWish{})
+	return err
+}
+
+// mayRename refuses a caller who may not decrypt an object, or encrypt it under its new name. The name is a part of the
+// encryption context, so a rename would get around conditions on it.
+func (s *Service) mayRename(ctx context.Context, r *renaming) error {
+	if r.crypt == nil || r.crypt.Kind != fsm.SSEKMS || r.crypt.BucketKey {
+		return nil
 	}
+	x, err := s.kmsKey(ctx, ownerFor(r.caller, r.bucket), string(r.crypt.CustomerKey))
+	if err != nil {
+		return err
+	}
+	if err := s.mayUse(ctx, objectScope{r.scope, r.cmd.From}, r.crypt, x, "Decrypt"); err != nil {
+		return err
+	}
+	return s.mayUse(ctx, objectScope{r.scope, r.cmd.To}, r.crypt, x, "GenerateDataKey")
+}
+
+// encryptUnder draws a data key and seals it with a key of KMS.
+func (s *Service) encryptUnder(x *fsm.CustomerKey, use string) (sealed, key []byte, err error) {
 	key = make([]byte, dataKeySize)
 	if _, err := io.ReadFull(s.cfg.Rand, key); err != nil {
 		return nil, nil, fmt.Errorf("draw a data key: %w", err)
@@ -136,7 +204,7 @@ var (
 )
 
 // dataKey opens the key of an object's data. customer is the client's key or nil.
-func (s *Service) dataKey(ctx context.Context, sc scope, owner fsm.AccountID, c *fsm.Crypt, customer []byte) (key []byte, err error) {
+func (s *Service) dataKey(ctx context.Context, sc objectScope, owner fsm.AccountID, c *fsm.Crypt, customer []byte) (key []byte, err error) {
 	use := fsm.ObjectKeyUse(sc.bucket, c.Context)
 	switch {
 	case c.CustomerKey != "":
@@ -144,11 +212,14 @@ func (s *Service) dataKey(ctx context.Context, sc scope, owner fsm.AccountID, c 
 		if err != nil {
 			return nil, err
 		}
-		if err := s.mayUse(ctx, sc.caller, x, "Decrypt"); err != nil {
+		if err := s.mayUse(ctx, sc, c, x, "Decrypt"); err != nil {
 			return nil, err
 		}
 		return s.cfg.Keys.Decrypt(x, c.Key, use)
 	case c.Kind != fsm.SSEC:
+		if err := s.mayUse(ctx, sc, c, nil, "Decrypt"); err != nil {
+			return nil, err
+		}
 		open := func(v *fsm.View) (err error) { key, err = s.cfg.Keys.Open(v, owner, use, c.Key); return err }
 		if err = s.local(s.cfg.Control, open); err != nil { // this node may not have the account's newest key yet
 			err = s.view(ctx, s.cfg.Control, open)

@@ -5,10 +5,8 @@ import (
 	"context"
 	"crypto/cipher"
 	"crypto/hmac"
-	"crypto/md5" //nolint:gosec // entity tags have its length
+	"crypto/md5"
 	"crypto/sha256"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -40,7 +38,7 @@ type encryption struct {
 
 // encrypt decides how a new object or upload is encrypted, and draws the key of its data. A request that does not ask for
 // an encryption gets the bucket's default one.
-func (s *Service) encrypt(ctx context.Context, sc scope, w cryptWish) (*encryption, error) {
+func (s *Service) encrypt(ctx context.Context, sc objectScope, w cryptWish) (*encryption, error) {
 	customer, err := w.customer.read(sc.caller)
 	if err != nil {
 		return nil, err
@@ -70,9 +68,12 @@ func (s *Service) encrypt(ctx context.Context, sc scope, w cryptWish) (*encrypti
 			return nil, err
 		}
 	}
+	if err := s.mayUse(ctx, sc, &e.Crypt, under, "GenerateDataKey"); err != nil {
+		return nil, err
+	}
 	if use := fsm.ObjectKeyUse(sc.bucket, e.Context); under != nil {
 		e.CustomerKey = under.ID
-		e.Key, e.key, err = s.encryptUnder(ctx, sc.caller, under, use)
+		e.Key, e.key, err = s.encryptUnder(under, use)
 	} else {
 		e.Key, e.key, err = s.newDataKey(ctx, owner, use)
 	}
@@ -101,9 +102,7 @@ func (w cryptWish) check(customer bool) error {
 	if !anySet(w.context) {
 		return nil
 	}
-	var pairs map[string]string
-	text, err := base64.StdEncoding.DecodeString(*w.context)
-	if err != nil || json.Unmarshal(text, &pairs) != nil {
+	if _, err := decodeContext(*w.context); err != nil {
 		return invalidArgument.says("The header '"+header+"-context' shall be Base64-encoded UTF-8 string holding JSON which represents a string-string map",
 			"ArgumentName", header+"-context", "ArgumentValue", *w.context)
 	}
@@ -121,7 +120,7 @@ func (s *Service) unlock(ctx context.Context, q question, a *answer, bytes bool)
 			return nil
 		}
 	}
-	key, err := s.dataKey(ctx, q.scope, a.gate.Owner, c, q.customer)
+	key, err := s.dataKey(ctx, objectScope{q.scope, q.key}, a.gate.Owner, c, q.customer)
 	switch {
 	case errors.Is(err, errNeedsKey):
 		return invalidRequest.says("The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.")
@@ -135,7 +134,7 @@ func (s *Service) unlock(ctx context.Context, q question, a *answer, bytes bool)
 }
 
 // encryptPart returns the encryption of a part, whose upload has the key.
-func (s *Service) encryptPart(ctx context.Context, sc scope, u fsm.Upload, customer []byte) (*encryption, error) {
+func (s *Service) encryptPart(ctx context.Context, sc objectScope, u fsm.Upload, customer []byte) (*encryption, error) {
 	if u.Crypt == nil || u.Crypt.Kind != fsm.SSEC {
 		if customer != nil {
 			return nil, invalidRequest.says("The encryption parameters are not applicable to this upload.")
@@ -164,7 +163,7 @@ func (s *Service) encryptPart(ctx context.Context, sc scope, u fsm.Upload, custo
 
 // mayComplete checks the client's key when it completes an upload. S3 needs the key only if the upload has a checksum.
 // Source: "CompleteMultipartUpload", Amazon S3 API Reference.
-func (s *Service) mayComplete(ctx context.Context, sc scope, u fsm.Upload, headers customerKey) error {
+func (s *Service) mayComplete(ctx context.Context, sc objectScope, u fsm.Upload, headers customerKey) error {
 	customer, err := headers.read(sc.caller)
 	if err != nil || customer == nil && (u.Crypt == nil || u.Crypt.Kind != fsm.SSEC || u.Sum.Alg == 0) {
 		return err

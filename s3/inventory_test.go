@@ -3,7 +3,7 @@ package s3
 import (
 	"compress/gzip"
 	"context"
-	"crypto/md5" //nolint:gosec // the format has it
+	"crypto/md5"
 	"encoding/csv"
 	"encoding/hex"
 	"encoding/json"
@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hive/fsm"
+	"hive/iam/principal"
 )
 
 // stocktaking returns the worker of a rig, whose destinations admit everything while *admits is true.
@@ -24,7 +25,7 @@ func (r *rig) stocktaking(admits *bool) *Inventories {
 	return &Inventories{
 		Objects: r.Service, Leads: func() bool { return true },
 		May: func(_, _ fsm.BucketName, _ fsm.AccountID, _ string) (bool, error) { return *admits, nil },
-		Put: func(ctx context.Context, _ fsm.AccountID, in *sdk.PutObjectInput) error {
+		Put: func(ctx context.Context, _ principal.Service, _ fsm.AccountID, in *sdk.PutObjectInput) error {
 			_, err := r.PutObject(ctx, alice, in)
 			return err
 		},

@@ -3,7 +3,7 @@ package s3
 import (
 	"bytes"
 	"context"
-	"crypto/md5" //nolint:gosec // the manifest's format has it
+	"crypto/md5"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hive/fsm"
+	"hive/iam/principal"
 	"hive/internal/supervise"
 	"hive/internal/tick"
 )
@@ -32,7 +33,7 @@ type Inventories struct {
 	// May tells whether the policy of a bucket admits an inventory of another one.
 	May func(from, to fsm.BucketName, owner fsm.AccountID, key string) (bool, error)
 	// Put stores an object of the inventory as the owner of its bucket.
-	Put func(ctx context.Context, owner fsm.AccountID, in *sdk.PutObjectInput) error
+	Put func(ctx context.Context, by principal.Service, owner fsm.AccountID, in *sdk.PutObjectInput) error
 }
 
 // inventoryFileSize is the size at which a compressed file of an inventory ends.
@@ -285,7 +286,10 @@ func (d *delivery) store(ctx context.Context, key, kind string, text []byte) err
 	} else if e != nil {
 		in.ServerSideEncryption = types.ServerSideEncryptionAes256
 	}
-	return d.Put(ctx, d.owner, in)
+	by := principal.Service{
+		Name: "s3.amazonaws.com", SourceARN: d.shape.bucket.Resource(), SourceAccount: string(d.shape.owner),
+	}
+	return d.Put(ctx, by, d.owner, in)
 }
 
 // conclude writes the manifests. Source: "Locating your inventory list", Amazon S3 User Guide.

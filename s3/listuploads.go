@@ -64,7 +64,7 @@ func (s *Service) ListParts(ctx context.Context, c *principal.Caller, in *sdk.Li
 		return nil
 	})
 	if err == nil && customer != nil { // a key is not needed, but a wrong one is refused
-		_, err = s.encryptPart(ctx, sc, u, customer)
+		_, err = s.encryptPart(ctx, objectScope{sc, t.key}, u, customer)
 	}
 	out.Owner, out.Initiator = owner(u.Owner), initiator(u.Initiator)
 	return out, err

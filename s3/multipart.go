@@ -63,7 +63,7 @@ func (s *Service) CreateMultipartUpload(ctx context.Context, c *principal.Caller
 		return nil, err
 	}
 	wish := cryptWish{in.ServerSideEncryption, in.SSEKMSKeyId, in.SSEKMSEncryptionContext, in.BucketKeyEnabled, customerKey{in.SSECustomerAlgorithm, in.SSECustomerKey, in.SSECustomerKeyMD5}}
-	crypt, err := s.encrypt(ctx, sc, wish)
+	crypt, err := s.encrypt(ctx, objectScope{sc, t.key}, wish)
 	if err != nil {
 		return nil, err
 	}
@@ -227,7 +227,7 @@ func (s *Service) storePart(ctx context.Context, p part, body upload) (storedPar
 	}
 	asked := algorithmOf(u.Sum.Alg)
 	body.sum, body.always = cmp.Or(asked, defaultSum), asked == nil
-	if body.crypt, err = s.encryptPart(ctx, p.scope, u, p.customer); err != nil {
+	if body.crypt, err = s.encryptPart(ctx, objectScope{p.scope, p.target.key}, u, p.customer); err != nil {
 		return storedPart{}, err
 	}
 	blob, err := s.store(ctx, p.target, body)

@@ -88,7 +88,8 @@ func (o *Original) Unlock(ctx context.Context, c *principal.Caller) error {
 	if o.Crypt.Kind == fsm.SSEC {
 		return ErrCustomerKey
 	}
-	key, err := o.service.dataKey(ctx, scope{caller: c, bucket: o.Bucket}, o.answer.gate.Owner, o.Crypt, nil)
+	sc := objectScope{scope{caller: c, bucket: o.Bucket}, o.Key}
+	key, err := o.service.dataKey(ctx, sc, o.answer.gate.Owner, o.Crypt, nil)
 	if refusal := (*protocol.Error)(nil); errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError {
 		return errors.Join(ErrKeyRefused, err)
 	}
@@ -122,3 +123,6 @@ func (o *Original) settle(ctx context.Context, as string, failed bool, told *fsm
 		Bucket: o.Bucket, Key: o.Key, Version: o.Version, To: o.Copy.Bucket, Changes: o.Copy.Changes, As: as, Failed: failed, Told: told,
 	})
 }
+
+// BucketOwner returns the account that owns the version's bucket.
+func (o *Original) BucketOwner() fsm.AccountID { return o.answer.gate.Owner }

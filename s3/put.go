@@ -40,7 +40,7 @@ func (s *Service) PutObject(ctx context.Context, c *principal.Caller, in *sdk.Pu
 		return nil, err
 	}
 	crypt := cryptWish{in.ServerSideEncryption, in.SSEKMSKeyId, in.SSEKMSEncryptionContext, in.BucketKeyEnabled, customerKey{in.SSECustomerAlgorithm, in.SSECustomerKey, in.SSECustomerKeyMD5}}
-	if body.crypt, err = s.encrypt(ctx, sc, crypt); err != nil {
+	if body.crypt, err = s.encrypt(ctx, objectScope{sc, t.key}, crypt); err != nil {
 		return nil, err
 	}
 	body.sum = defaultSum

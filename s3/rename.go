@@ -30,6 +30,7 @@ type renaming struct {
 	scope
 	cmd      *fsm.RenameObject
 	from, to conditional
+	crypt    *fsm.Crypt // of the object, once decide has found it
 }
 
 // RenameObject gives an object another key in its bucket, in one step. Its bytes, its date and its metadata stay.
@@ -52,6 +53,9 @@ func (s *Service) RenameObject(ctx context.Context, c *principal.Caller, in *sdk
 			return err
 		})
 		if err != nil || done {
+			return err
+		}
+		if err := s.mayRename(ctx, r); err != nil {
 			return err
 		}
 		return t.group.Propose(ctx, r.cmd)
@@ -129,11 +133,11 @@ func (r *renaming) decide(v *fsm.View, gate fsm.Gate, now time.Time) (done bool,
 	if gate.Versioning != fsm.Unversioned {
 		return false, invalidRequest.says("RenameObject is not supported in a bucket with versions. Copy the object and delete it.")
 	}
-	from, exists := fsm.ObjectHeads.Get(v, fsm.NewObjectID(c.Bucket, c.From))
+	from, exists := fsm.Objects.Get(v, fsm.NewObjectID(c.Bucket, c.From))
 	if !exists {
 		return false, noSuchKey.with("Key", c.From)
 	}
-	c.FromRev = from.Rev
+	c.FromRev, r.crypt = from.Rev, from.Crypt
 	if name := r.from.failed(&from.ObjectHead, now); name != "" {
 		return false, preconditionFailed.with("Condition", "x-amz-rename-source-"+strings.ToLower(name))
 	}

@@ -152,8 +152,8 @@ func newRig(t testing.TB, groups int) *rig {
 		Region: testRegion, Control: r.control, Blobs: r.blobs, Clock: r.clock.read, Rand: rand.Reader,
 		Log: slog.New(slog.DiscardHandler), MayList: toldAll,
 		Keys: r.keyStore,
-		MayUseKey: func(_ context.Context, _ *principal.Caller, operation, key string) (bool, error) {
-			return operation != r.forbidden && strings.Contains(key, ":key/"), nil
+		MayUseKey: func(_ context.Context, _ *principal.Caller, use principal.KeyUse) (bool, error) {
+			return use.Key == "" || use.Operation != r.forbidden && strings.Contains(use.Key, ":key/"), nil
 		},
 	}
 	for range groups {

@@ -62,8 +62,8 @@ type Config struct {
 	// MayList reports whether a caller may list the objects of a bucket.
 	MayList func(ctx context.Context, c *principal.Caller, bucket, key string) (bool, error)
 	Keys    Keys
-	// MayUseKey reports whether a caller may use a key of KMS, given by its ARN. operation is GenerateDataKey or Decrypt.
-	MayUseKey func(ctx context.Context, c *principal.Caller, operation, key string) (bool, error)
+	// MayUseKey reports whether the service may use a KMS key on behalf of a caller.
+	MayUseKey func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
 }
 
 // Service implements the operations of S3. Its methods have their names; see awsd/s3api.

@@ -38,7 +38,7 @@ func (s *Service) UpdateObjectEncryption(ctx context.Context, c *principal.Calle
 		if err := updatable(old); err != nil {
 			return err
 		}
-		next, err := s.reseal(ctx, q.scope, gate.Owner, old, want)
+		next, err := s.reseal(ctx, objectScope{q.scope, q.key}, gate.Owner, old, want)
 		if err != nil {
 			return err
 		}
@@ -80,7 +80,7 @@ func updatable(c *fsm.Crypt) error {
 }
 
 // reseal opens a data key and seals it with the wanted key, which must be one of the bucket's owner.
-func (s *Service) reseal(ctx context.Context, sc scope, owner fsm.AccountID, old *fsm.Crypt, want *types.SSEKMSEncryption) (next fsm.Crypt, err error) {
+func (s *Service) reseal(ctx context.Context, sc objectScope, owner fsm.AccountID, old *fsm.Crypt, want *types.SSEKMSEncryption) (next fsm.Crypt, err error) {
 	if strings.Split(*want.KMSKeyArn, ":")[4] != string(owner) {
 		return next, accessDenied.says("The Amazon Web Services KMS key in the request must be owned by the same account as the bucket. Modify the request to specify a KMS key from the same account, and then try again.")
 	}
@@ -94,14 +94,14 @@ func (s *Service) reseal(ctx context.Context, sc scope, owner fsm.AccountID, old
 	}
 	next = fsm.Crypt{Kind: fsm.SSEKMS, Context: old.Context, BucketKey: aws.ToBool(want.BucketKeyEnabled)}
 	use := fsm.ObjectKeyUse(sc.bucket, old.Context)
+	if err := s.mayUse(ctx, sc, &next, under, "GenerateDataKey"); err != nil {
+		return next, err
+	}
 	if under == nil {
 		return next, s.local(s.cfg.Control, func(v *fsm.View) (err error) {
 			next.Key, err = s.cfg.Keys.Seal(v, owner, use, key)
 			return err
 		})
-	}
-	if err := s.mayUse(ctx, sc.caller, under, "GenerateDataKey"); err != nil {
-		return next, err
 	}
 	next.CustomerKey = under.ID
 	next.Key, err = s.cfg.Keys.Encrypt(under, key, use)

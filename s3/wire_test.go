@@ -64,7 +64,8 @@ func newWire(t testing.TB, groups int) *wire {
 	control := fsmtest.New(t, fsm.Control)
 	cfg := Config{
 		Region: testRegion, Control: control, Keys: newKeys(t, control), Blobs: newShards(t), Clock: time.Now, Rand: rand.Reader,
-		Log: slog.New(slog.NewTextHandler(t.Output(), nil)), MayList: toldAll,
+		MayUseKey: func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) { return true, nil },
+		Log:       slog.New(slog.NewTextHandler(t.Output(), nil)), MayList: toldAll,
 	}
 	for range groups {
 		cfg.Index = append(cfg.Index, fsmtest.New(t, fsm.Index))

@@ -1,6 +1,7 @@
 package ssm
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -25,7 +26,7 @@ func (s *Service) GetParameter(ctx context.Context, c *principal.Caller, in *sdk
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.out(x, in.WithDecryption)
+	out, err := s.out(ctx, c, x, in.WithDecryption)
 	return &sdk.GetParameterOutput{Parameter: &out}, err
 }
 
@@ -44,15 +45,15 @@ func (s *Service) GetParameters(ctx context.Context, c *principal.Caller, in *sd
 		return nil
 	})
 	if err == nil {
-		out.Parameters, err = s.each(all, in.WithDecryption)
+		out.Parameters, err = s.each(ctx, c, all, in.WithDecryption)
 	}
 	return out, err
 }
 
-func (s *Service) each(all []found, decrypt *bool) ([]types.Parameter, error) {
+func (s *Service) each(ctx context.Context, c *principal.Caller, all []found, decrypt *bool) ([]types.Parameter, error) {
 	out := make([]types.Parameter, 0, len(all))
 	for _, x := range all {
-		one, err := s.out(x, decrypt)
+		one, err := s.out(ctx, c, x, decrypt)
 		if err != nil {
 			return nil, err
 		}
@@ -103,7 +104,7 @@ func (s *Service) GetParametersByPath(ctx context.Context, c *principal.Caller, 
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.each(rows, in.WithDecryption)
+	out, err := s.each(ctx, c, rows, in.WithDecryption)
 	return &sdk.GetParametersByPathOutput{Parameters: out, NextToken: next}, err
 }
 
@@ -175,7 +176,7 @@ func keyOf(x fsm.ParameterVersion) *string {
 	if x.Type != string(types.ParameterTypeSecureString) {
 		return nil
 	}
-	return aws.String(defaultKey)
+	return aws.String(cmp.Or(x.KeyName, defaultKey))
 }
 
 // GetParameterHistory returns all versions of a parameter with their values, the oldest first.
@@ -205,7 +206,7 @@ func (s *Service) GetParameterHistory(ctx context.Context, c *principal.Caller, 
 	}
 	out := &sdk.GetParameterHistoryOutput{NextToken: next, Parameters: []types.ParameterHistory{}}
 	for _, v := range rows {
-		value, err := s.value(v, in.WithDecryption)
+		value, err := s.value(ctx, c, found{Parameter: x.Parameter, version: v}, in.WithDecryption)
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package ssm
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -67,7 +68,7 @@ func (s *Service) PutParameter(ctx context.Context, c *principal.Caller, in *sdk
 		return nil, err
 	}
 	var made fsm.ParameterVersion
-	err = s.change(ctx, func(d *fsm.Draft) error {
+	err = s.changeWithKey(ctx, c, func(d *fsm.Draft, allowed keyUse) error {
 		key := fsm.ParameterKey(account(c), name)
 		x, exists := fsm.Parameters.Read(d, key)
 		old := fsm.ParameterVersion{}
@@ -83,7 +84,7 @@ func (s *Service) PutParameter(ctx context.Context, c *principal.Caller, in *sdk
 		x.Version++
 		made.Parameter, made.Number, made.Modified, made.ModifiedBy = x.ID, x.Version, s.cfg.Clock().UnixMilli(), c.ARN
 		if made.Type == string(types.ParameterTypeSecureString) {
-			if made.Sealed, err = s.cfg.Sealer.Seal([]byte(*in.Value), made.SealContext()); err != nil {
+			if made, err = s.seal(d.View(), found{Parameter: x, version: made}, in, allowed); err != nil {
 				return err
 			}
 		} else {
@@ -120,9 +121,6 @@ func checkPut(name string, in *sdk.PutParameterInput) error {
 		return invalid("Invalid request: tags and overwrite can't be used together. To create a parameter with tags, please remove overwrite flag. To update tags for an existing parameter, please use AddTagsToResource or RemoveTagsFromResource.")
 	case size > maxAdvanced:
 		return invalid("Advanced tier parameters support a maximum parameter value of %d characters.", maxAdvanced)
-	}
-	if key := aws.ToString(in.KeyId); key != "" && key != defaultKey {
-		return bad("InvalidKeyId", "The key %s is not supported: leave KeyId out, or give %s.", key, defaultKey)
 	}
 	return nil
 }
@@ -168,6 +166,8 @@ func nextVersion(v *fsm.View, c *principal.Caller, in *sdk.PutParameterInput, ol
 		return next, bad("ParameterAlreadyExists", "The parameter already exists. To overwrite this value, set the overwrite option in the request to true.")
 	case next.Type == "":
 		return next, invalid("A parameter type is required when you create a parameter.")
+	case next.Type != string(types.ParameterTypeSecureString) && cmp.Or(aws.ToString(in.KeyId), defaultKey) != defaultKey:
+		return next, invalid("KeyId is required for SecureString type parameter only.")
 	case exists && next.Type != old.Type:
 		return next, bad("HierarchyTypeMismatchException", "The parameter is of the type %s, which cannot be changed to %s: create another parameter.", old.Type, next.Type)
 	case advanced && in.Tier == types.ParameterTierStandard:

@@ -39,6 +39,9 @@ type Config struct {
 	Clock   func() time.Time
 	Rand    io.Reader // safe for concurrent use
 	Log     *slog.Logger
+	Keys    Keys
+	// MayUseKey reports whether the service may use a KMS key on behalf of a caller.
+	MayUseKey func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
 }
 
 // Service answers the operations: one method for each.
@@ -181,20 +184,21 @@ func moment(ms int64) *time.Time {
 }
 
 // value returns the value of a version. A SecureString that is not to be decrypted is answered as it is sealed.
-func (s *Service) value(x fsm.ParameterVersion, decrypt *bool) (*string, error) {
+func (s *Service) value(ctx context.Context, c *principal.Caller, of found, decrypt *bool) (*string, error) {
+	x := of.version
 	if x.Type != string(types.ParameterTypeSecureString) {
 		return &x.Value, nil
 	}
 	if !aws.ToBool(decrypt) {
 		return aws.String(base64.StdEncoding.EncodeToString(x.Sealed)), nil
 	}
-	plain, err := s.cfg.Sealer.Open(x.Sealed, x.SealContext())
+	plain, err := s.open(ctx, c, of)
 	return aws.String(string(plain)), err
 }
 
 // out returns a parameter as the operations that read values answer it.
-func (s *Service) out(x found, decrypt *bool) (types.Parameter, error) {
-	value, err := s.value(x.version, decrypt)
+func (s *Service) out(ctx context.Context, c *principal.Caller, x found, decrypt *bool) (types.Parameter, error) {
+	value, err := s.value(ctx, c, x, decrypt)
 	out := types.Parameter{
 		ARN: s.arn(x.Parameter), DataType: &x.version.DataType, LastModifiedDate: moment(x.version.Modified), Name: &x.Name,
 		Type: types.ParameterType(x.version.Type), Value: value, Version: x.version.Number,

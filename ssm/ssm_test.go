@@ -2,6 +2,7 @@ package ssm
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"hive/ec2/ec2test"
 	"hive/fsm"
 	"hive/iam/actions"
+	"hive/iam/principal"
 )
 
 // xorSealer turns bits around, so that a test sees what is kept in the clear.
@@ -51,7 +53,10 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: ec2test.New(t)}
-	service := New(Config{Region: ec2test.Region, Control: r.Group, Sealer: xorSealer{}, Clock: r.Now, Rand: rand.Reader, Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
+	service := New(Config{
+		Region: ec2test.Region, Control: r.Group, Sealer: xorSealer{}, Clock: r.Now, Rand: rand.Reader, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		MayUseKey: func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) { return true, nil },
+	})
 	door := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
 		Services: []awsd.Service{{API: ssmapi.API(), Handlers: ssmapi.Bind(service), Access: actions.New(ec2test.Region, r.Group.View).Access("ssm")}},

@@ -37,6 +37,9 @@ type Access struct {
 	ObjectTags bool
 	// Source says that Resource is what a request to S3 copies from.
 	Source bool
+	// UnlessDenied says that the caller needs no Allow, because a service has the permission. An explicit Deny still
+	// refuses the request.
+	UnlessDenied bool
 }
 
 // Body is a request's payload as a handler reads it: already de-chunked. Its signature and its declared

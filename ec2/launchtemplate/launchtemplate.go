@@ -95,6 +95,9 @@ type Joined struct {
 // alias begins an image id that names a parameter of Systems Manager, whose value is the image.
 const alias = "resolve:ssm:"
 
+// Parameter returns the parameter that an image id refers to, and whether it refers to one.
+func Parameter(id *string) (string, bool) { return strings.CutPrefix(aws.ToString(id), alias) }
+
 // Plain tells whether a launch says everything itself, so that Join would change nothing.
 func Plain(in *sdk.RunInstancesInput) bool {
 	return in.LaunchTemplate == nil && !strings.HasPrefix(aws.ToString(in.ImageId), alias)
@@ -133,7 +136,7 @@ func Join(v *fsm.View, owner fsm.AccountID, in *sdk.RunInstancesInput) (Joined, 
 
 // Resolve returns the id of an image that may be named by a parameter, and that parameter.
 func Resolve(v *fsm.View, owner fsm.AccountID, id *string) (image *string, parameter string, err error) {
-	name, ok := strings.CutPrefix(aws.ToString(id), alias)
+	name, ok := Parameter(id)
 	if !ok {
 		return id, "", nil
 	}
@@ -198,4 +201,12 @@ func union[T any](own, more []T, key func(T) string) []T {
 		}
 	}
 	return out
+}
+
+// DefaultType is what an instance is when its request does not say, as in EC2; of another architecture the like.
+func DefaultType(arch string) string {
+	if arch == "arm64" {
+		return "t4g.small"
+	}
+	return "t3.micro"
 }

@@ -233,6 +233,7 @@ func (s *Service) CreateFlowLogs(ctx context.Context, c *principal.Caller, in *s
 				return err
 			}
 			x.ID, x.Resource = fsm.FlowLogID(name), id
+			x.AsRole = x.Bucket == "" && fsm.LevelReached(d.View(), 3)
 			fsm.FlowLogs.Save(d, x.ID, x)
 			d.Tag(x.Account, name, tags[types.ResourceTypeVpcFlowLog])
 			out.FlowLogIds = append(out.FlowLogIds, name)

@@ -48,6 +48,9 @@ func behind(p *principal.AccessPoint, n protocol.Access) protocol.Access {
 	}
 	n.Context = withPoint(p, n.Context)
 	n.Context["aws:resourceaccount"], n.Context["s3:resourceaccount"] = []string{p.Account}, []string{p.Account}
+	for _, t := range p.Tags {
+		n.Context["aws:resourcetag/"+strings.ToLower(t.Key)] = []string{t.Value}
+	}
 	return n
 }
 
@@ -57,6 +60,9 @@ func withPoint(p *principal.AccessPoint, keys map[string][]string) map[string][]
 	maps.Copy(out, keys)
 	out["s3:dataaccesspointarn"], out["s3:dataaccesspointaccount"] = []string{p.ARN}, []string{p.Account}
 	out["s3:accesspointnetworkorigin"] = []string{p.Origin()}
+	for _, t := range p.Tags {
+		out["s3:accesspointtag/"+strings.ToLower(t.Key)] = []string{t.Value}
+	}
 	return out
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -65,15 +66,15 @@ func NewAuthorizer(group Group, sealer Sealer, clock func() time.Time) *Authoriz
 // possible.
 func (a *Authorizer) Authorize(ctx context.Context, service *protocol.Service, c *principal.Caller, need []protocol.Access) error {
 	ask := &question{caller: c, service: service, need: decidedHere(need)}
-	if err := a.byEndpoint(ask); err != nil {
+	if err := a.byEndpoint(ctx, ask); err != nil {
 		return err
 	}
-	if service.Objects {
+	if service.Objects || ask.has("s3:") {
 		if err := a.readBuckets(ctx, ask); err != nil {
 			return err
 		}
 	}
-	if service.Name == "kms" {
+	if ask.has("kms:") {
 		if err := a.readKeys(ask); err != nil {
 			return err
 		}
@@ -102,6 +103,16 @@ type question struct {
 	need    []protocol.Access
 	buckets map[fsm.BucketName]bucketPolicy // the buckets in need that have a policy; nil if none has
 	keys    map[string]*policy.Document     // the policies of KMS keys in need, by ARN; nil if there is none
+}
+
+// has tells whether an action with the prefix is needed. A resource's policy counts whichever service is called.
+func (ask *question) has(prefix string) bool {
+	return slices.ContainsFunc(ask.need, func(n protocol.Access) bool { return strings.HasPrefix(n.Action, prefix) })
+}
+
+// satisfies tells whether a decision grants a permission.
+func satisfies(d policy.Decision, n protocol.Access) bool {
+	return d.Effect == policy.Allow || n.UnlessDenied && d.Effect == policy.ImplicitDeny
 }
 
 // decidedHere returns need without the actions that STS decides itself, because the role's trust policy counts too.
@@ -185,7 +196,7 @@ func (a *Authorizer) decide(ctx context.Context, ask *question) error {
 		if err != nil {
 			return err
 		}
-		if given || decision.Effect == policy.Allow {
+		if given || satisfies(decision, n) {
 			ask.letIn(bucket)
 			continue
 		}

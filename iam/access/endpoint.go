@@ -1,17 +1,19 @@
 package access
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"strings"
 
+	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/iam/policy"
 )
 
 // byEndpoint finds the VPC endpoint by which a request has come and records it in the caller. It refuses what the endpoint's policy does
 // not permit.
-func (a *Authorizer) byEndpoint(ask *question) error {
+func (a *Authorizer) byEndpoint(ctx context.Context, ask *question) error {
 	c := ask.caller
 	from, err := netip.ParseAddr(c.SourceIP)
 	if c.VPC == "" || err != nil {
@@ -32,15 +34,13 @@ func (a *Authorizer) byEndpoint(ask *question) error {
 	if err != nil {
 		return err
 	}
-	need := ask.need
-	for i := range need {
-		if point := ask.pointOf(&need[i]); point != nil {
-			need = append(need[:len(need):len(need)], behind(point, need[i])) // the endpoint must permit both
-		}
+	need, err := a.endpointNeeds(ctx, ask, doc)
+	if err != nil {
+		return err
 	}
 	for _, n := range need {
 		decision := doc.Permit(&policy.Request{Action: n.Action, Resource: n.Resource, Caller: c, Now: a.clock(), Context: n.Context})
-		if decision.Effect == policy.Allow {
+		if satisfies(decision, n) {
 			continue
 		}
 		if c.Anonymous {
@@ -49,4 +49,29 @@ func (a *Authorizer) byEndpoint(ask *question) error {
 		return a.denied(&refused{caller: c, service: ask.service, need: n, all: ask.need, decision: decision})
 	}
 	return nil
+}
+
+// endpointNeeds returns what an endpoint's policy must permit, with the tags of the caller and of objects.
+func (a *Authorizer) endpointNeeds(ctx context.Context, ask *question, doc *policy.Document) ([]protocol.Access, error) {
+	have, err := a.Standing(ask.caller)
+	if err != nil {
+		return nil, err
+	}
+	endpoint := policy.Policies{Resource: []*policy.Document{doc}}
+	var need []protocol.Access
+	for _, n := range ask.need {
+		n.Context = have.Context(n.Context)
+		if n.ObjectTags && endpoint.AskForObjectTags() {
+			if n.Context, err = a.withObjectTags(ctx, n.Resource, n.Context); err != nil {
+				return nil, err
+			}
+		}
+		if point := ask.pointOf(&n); point != nil { // the endpoint must permit both
+			n.Context = withPoint(point, n.Context)
+			need = append(need, n, behind(point, n))
+		} else {
+			need = append(need, n)
+		}
+	}
+	return need, nil
 }

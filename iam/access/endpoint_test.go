@@ -70,4 +70,17 @@ func TestTheEndpointOfARequestHasToPermitIt(t *testing.T) {
 	if _, err := ask("10.1.2.5", vpc, "s3:PutObject"); err != nil {
 		t.Errorf("beside the endpoint: %v", err)
 	}
+
+	e.Policy = `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"*","Resource":"*",
+		"Condition":{"StringEquals":{"aws:PrincipalTag/team":"red","aws:VpceAccount":"` + account + `"}}}]}`
+	decide(func(d *fsm.Draft) { fsm.Endpoints.Save(d, e.ID, e) })
+	for _, team := range []string{"red", "blue"} {
+		c := principal.RootOf(account, "us-test-1")
+		c.SourceIP, c.VPC, c.Session = "10.1.1.5", vpc, &principal.Session{Tags: []principal.Tag{{Key: "team", Value: team}}}
+		need := []protocol.Access{{Action: "s3:GetObject", Resource: "arn:aws:s3:::b/k"}}
+		err := access.NewAuthorizer(g, nil, time.Now).Authorize(t.Context(), s3api.API().Service, c, need)
+		if (err == nil) != (team == "red") {
+			t.Errorf("team %s: %v", team, err)
+		}
+	}
 }

@@ -1,10 +1,13 @@
 package access
 
 import (
+	"maps"
 	"strings"
 
+	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/iam/policy"
+	"hive/iam/principal"
 )
 
 // ReadKeyPolicy parses and checks the policy of a key. It returns the users and roles that the policy names. Errors:
@@ -45,4 +48,35 @@ func (a *Authorizer) readKeys(ask *question) error {
 		}
 		return nil
 	})
+}
+
+// KeyPolicyAllows tells whether the caller would have a permission on a key if the key had this policy.
+func (a *Authorizer) KeyPolicyAllows(v *fsm.View, c *principal.Caller, text string, n protocol.Access) (bool, error) {
+	doc, err := a.docs.parse(text, policy.Key)
+	if err != nil {
+		return false, err
+	}
+	have, err := a.StandingIn(v, c)
+	if err != nil {
+		return false, err
+	}
+	have.Policies.Resource = []*policy.Document{doc}
+	return satisfies(policy.Decide(&have.Policies, &policy.Request{
+		Action: n.Action, Resource: n.Resource, Caller: c, Now: a.clock(), Context: have.Context(n.Context),
+	}), n), nil
+}
+
+// DeliveryKeyEffect evaluates a key's policy for the service principal in c.Delivery.
+func (a *Authorizer) DeliveryKeyEffect(c *principal.Caller, n protocol.Access) (policy.Effect, error) {
+	ask := &question{caller: c, need: []protocol.Access{n}}
+	if err := a.readKeys(ask); err != nil || ask.keys == nil {
+		return policy.ImplicitDeny, err
+	}
+	keys := c.Delivery.Keys()
+	maps.Copy(keys, n.Context)
+	all := policy.Policies{Resource: []*policy.Document{ask.keys[n.Resource]}, ResourceAccount: c.Account}
+	return policy.Decide(&all, &policy.Request{
+		Action: n.Action, Resource: n.Resource, Caller: &principal.Caller{Secure: true, Region: c.Region},
+		Service: c.Delivery.Name, Now: a.clock(), Context: keys,
+	}).Effect, nil
 }

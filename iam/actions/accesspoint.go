@@ -1,6 +1,8 @@
 package actions
 
 import (
+	"strings"
+
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
 
@@ -21,8 +23,22 @@ func pointFacts(account fsm.AccountID, name string, vpc fsm.VPCID) []fact {
 
 func findAccessPoint(v *fsm.View, owner fsm.AccountID, name string) (record, bool) {
 	p, ok := fsm.AccessPoints.Get(v, fsm.AccessPointKey(owner, name))
-	return record{tags: p.Tags, facts: pointFacts(owner, name, p.VPC)}, ok
+	r := record{tags: p.Tags, facts: pointFacts(owner, name, p.VPC)}
+	for _, t := range p.Tags {
+		r.lists = append(r.lists, fact{"s3:accesspointtag/" + strings.ToLower(t.Key), t.Value})
+	}
+	return r, ok
 }
+
+// taggableByARN finds the bucket or the access point whose tags a request to S3 Control is about.
+func taggableByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
+	if name, ok := strings.CutPrefix(arn, bucketPrefix); ok {
+		return findBucket(v, owner, name)
+	}
+	return findAccessPoint(v, owner, lastOf(arn))
+}
+
+const bucketPrefix = "arn:aws:s3:::"
 
 func createAccessPoint(r *request, in *s3control.CreateAccessPointInput) {
 	var tags []fact

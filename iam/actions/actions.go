@@ -60,9 +60,8 @@ type Row struct {
 
 // Need is one thing that an operation needs to be permitted.
 type Need struct {
-	Action    string   // "s3:GetObject"
-	Versioned string   // the action instead when the request names a version of the resource: "s3:GetObjectVersion"
-	Keys      []string // condition keys that the request gives, as they are written in policies
+	Action    string // "s3:GetObject"
+	Versioned string // the action instead when the request names a version of the resource: "s3:GetObjectVersion"
 
 	text needText
 }
@@ -106,25 +105,4 @@ func Lookup(service, op string) (Row, bool) {
 	word, _, _ := strings.Cut(rest, " ")
 	level, ok := levels[word]
 	return Row{Service: service, Operation: op, Level: level}, ok
-}
-
-// Keys returns all condition keys that requests can have, in lower case. A key that ends in a slash stands for all that begin
-// with it.
-func Keys() []string {
-	out := slices.Concat(recordKeys, ruleKeys)
-	for _, s := range mustParse().services {
-		if s.region != "" {
-			out = append(out, strings.ToLower(s.region))
-		}
-		for _, r := range s.rows {
-			for _, n := range r.Needs {
-				for _, k := range n.Keys {
-					name, _, _ := strings.Cut(k, "${")
-					out = append(out, strings.ToLower(name))
-				}
-			}
-		}
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
 	"hive/fsm"
+	"hive/iam/principal"
 )
 
 // TestLoadBalancersAreKnownByTheirTags has policies see the tags of what an ARN names.
@@ -34,7 +35,10 @@ func TestLoadBalancersAreKnownByTheirTags(t *testing.T) {
 		check(t, "not quite "+arn, run(alice, "AddTags", &elb.AddTagsInput{ResourceArns: []string{arn + "0"}}), one("elasticloadbalancing:AddTags "+arn+"0"))
 	}
 	check(t, "a new load balancer", run(alice, "CreateLoadBalancer", &elb.CreateLoadBalancerInput{Name: str("new"), Scheme: types.LoadBalancerSchemeEnumInternal, Subnets: []string{subnetID}}),
-		one("elasticloadbalancing:CreateLoadBalancer"+at+"loadbalancer/net/new/* elasticloadbalancing:scheme=internal elasticloadbalancing:subnet="+subnetID))
+		[]string{
+			"elasticloadbalancing:CreateLoadBalancer" + at + "loadbalancer/net/new/* elasticloadbalancing:scheme=internal elasticloadbalancing:subnet=" + subnetID,
+			"iam:CreateServiceLinkedRole " + principal.LinkedRoleARN(mine, principal.BalancingService),
+		})
 	check(t, "a listener", run(alice, "CreateListener", &elb.CreateListenerInput{LoadBalancerArn: str(balancer.ARN(region)), Protocol: types.ProtocolEnumTcp}),
 		one("elasticloadbalancing:CreateListener "+balancer.ARN(region)+" elasticloadbalancing:listenerprotocol=TCP"+prod))
 }

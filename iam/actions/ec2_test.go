@@ -34,7 +34,7 @@ func TestWhatInstancesNeed(t *testing.T) {
 		{"DescribeInstanceAttribute", &sdk.DescribeInstanceAttributeInput{InstanceId: str("i-1")}, one("ec2:DescribeInstanceAttribute EC2:instance/i-1")},
 		{"ModifyInstanceAttribute", &sdk.ModifyInstanceAttributeInput{InstanceId: str("i-1"), InstanceType: &types.AttributeValue{Value: str("t3.micro")}, DisableApiTermination: &types.AttributeBooleanValue{Value: aws.Bool(true)}}, one(
 			"ec2:ModifyInstanceAttribute EC2:instance/i-1 ec2:attribute=DisableApiTermination|InstanceType ec2:attribute/instancetype=t3.micro ec2:attribute/disableapitermination=true")},
-		{"ModifyInstanceAttribute", &sdk.ModifyInstanceAttributeInput{InstanceId: str("i-1"), Attribute: "userData", Value: str("x"), DryRun: aws.Bool(true)}, one("ec2:ModifyInstanceAttribute EC2:instance/i-1 ec2:attribute=userData !ec2:attribute/dryrun")},
+		{"ModifyInstanceAttribute", &sdk.ModifyInstanceAttributeInput{InstanceId: str("i-1"), Attribute: "userData", Value: str("x"), DryRun: aws.Bool(true)}, one("ec2:ModifyInstanceAttribute EC2:instance/i-1 ec2:attribute=userData|UserData !ec2:attribute/dryrun")},
 		{"ModifyInstanceAttribute", &sdk.ModifyInstanceAttributeInput{InstanceId: str("i-1"), Groups: []string{groupID}}, []string{"ec2:ModifyInstanceAttribute EC2:instance/i-1", "ec2:ModifyInstanceAttribute EC2:security-group/" + groupID}},
 		{"ModifyInstanceMetadataOptions", &sdk.ModifyInstanceMetadataOptionsInput{InstanceId: str("i-1"), HttpTokens: "required"}, one("ec2:ModifyInstanceMetadataOptions EC2:instance/i-1 ec2:attribute=HttpTokens ec2:attribute/httptokens=required")},
 		{"AssociateIamInstanceProfile", &sdk.AssociateIamInstanceProfileInput{InstanceId: str("i-1"), IamInstanceProfile: &types.IamInstanceProfileSpecification{Name: str("WEB-profile")}}, []string{
@@ -90,9 +90,9 @@ func TestWhatALaunchNeeds(t *testing.T) {
 		}},
 		{"RunInstances", &sdk.RunInstancesInput{ImageId: str(publicID), SecurityGroupIds: []string{groupID, "sg-1"}, IamInstanceProfile: &types.IamInstanceProfileSpecification{Arn: str(profileARN)},
 			Placement: &types.Placement{AvailabilityZone: str("us-test-1a"), Tenancy: "dedicated", GroupName: str("pg")}}, []string{
-			"ec2:RunInstances EC2:instance/* ec2:instanceprofile=" + profileARN + " ec2:availabilityzone=us-test-1a ec2:availabilityzoneid=" + fsm.ZoneID(region, "us-test-1a") + " ec2:instanceautorecovery=default ec2:tenancy=dedicated !ec2:instancetype !aws:tagkeys",
+			"ec2:RunInstances EC2:instance/* ec2:instanceprofile=" + profileARN + " ec2:availabilityzone=us-test-1a ec2:availabilityzoneid=" + fsm.ZoneID(region, "us-test-1a") + " ec2:instanceautorecovery=default ec2:tenancy=dedicated ec2:instancetype=t3.micro !aws:tagkeys",
 			"ec2:RunInstances PUB:image/" + publicID + " ec2:public=true ec2:owner=" + another + " !aws:resourcetag/env",
-			"ec2:RunInstances EC2:network-interface/* ec2:availabilityzone=us-test-1a !ec2:subnet !ec2:vpc",
+			"ec2:RunInstances EC2:network-interface/* ec2:availabilityzone=us-test-1a !ec2:subnet ec2:vpc=EC2:vpc/" + vpcID,
 			"ec2:RunInstances EC2:volume/* ec2:availabilityzone=us-test-1a ec2:volumesize=8",
 			"ec2:RunInstances EC2:subnet/*",
 			"ec2:RunInstances EC2:security-group/" + groupID + " ec2:securitygroupid=" + groupID + " ec2:vpc=EC2:vpc/" + vpcID, "ec2:RunInstances EC2:security-group/sg-1",
@@ -154,11 +154,14 @@ func TestWhatVolumesSnapshotsAndImagesNeed(t *testing.T) {
 		{"AttachVolume", &sdk.AttachVolumeInput{InstanceId: str(instanceID), VolumeId: str(dataID)}, []string{
 			"ec2:AttachVolume EC2:instance/" + instanceID + " ec2:instancetype=t3.nano", "ec2:AttachVolume EC2:volume/" + dataID + " ec2:volumesize=8 ec2:volumetype=gp3 ec2:volumeiops=3000 ec2:volumethroughput=125 ec2:encrypted=false !ec2:parentsnapshot !aws:resourcetag/env",
 		}},
-		{"DetachVolume", &sdk.DetachVolumeInput{VolumeId: str(volumeID)}, one("ec2:DetachVolume EC2:volume/" + volumeID + " aws:resourcetag/env=prod ec2:parentsnapshot=PUB:snapshot/" + snapshotID)},
+		{"DetachVolume", &sdk.DetachVolumeInput{VolumeId: str(volumeID)}, []string{
+			"ec2:DetachVolume EC2:volume/" + volumeID + " aws:resourcetag/env=prod ec2:parentsnapshot=PUB:snapshot/" + snapshotID,
+			"ec2:DetachVolume EC2:instance/" + instanceID,
+		}},
 		{"DetachVolume", &sdk.DetachVolumeInput{VolumeId: str("vol-1"), InstanceId: str("i-1")}, []string{"ec2:DetachVolume EC2:volume/vol-1", "ec2:DetachVolume EC2:instance/i-1"}},
 		{"DeleteVolume", &sdk.DeleteVolumeInput{VolumeId: str(foreignID)}, one("ec2:DeleteVolume EC2:volume/" + foreignID + " !ec2:volumesize")},
 		{"CreateVolume", &sdk.CreateVolumeInput{AvailabilityZone: str("z"), Size: aws.Int32(9), SnapshotId: str(snapshotID), TagSpecifications: spec("volume", "k", "v")}, []string{
-			"ec2:CreateVolume EC2:volume/* ec2:volumesize=9 ec2:volumetype=gp2 ec2:encrypted=false ec2:availabilityzone=z ec2:parentsnapshot=PUB:snapshot/" + snapshotID + " aws:requesttag/k=v !ec2:volumeiops",
+			"ec2:CreateVolume EC2:volume/* ec2:volumesize=9 ec2:volumetype=gp2 ec2:encrypted=false ec2:availabilityzone=z ec2:parentsnapshot=PUB:snapshot/" + snapshotID + " aws:requesttag/k=v ec2:volumeiops=100",
 			"ec2:CreateVolume PUB:snapshot/" + snapshotID + " ec2:owner=" + mine + " ec2:volumesize=8 ec2:parentvolume=EC2:volume/" + dataID + " ec2:snapshottime=2030-01-02T03:04:05Z",
 			"ec2:CreateTags EC2:volume/* ec2:createaction=CreateVolume",
 		}},
@@ -226,6 +229,7 @@ func TestWhatSnapshotBlocksNeed(t *testing.T) {
 	checkRows(t, "ebs", []row{
 		{"StartSnapshot", &ebs.StartSnapshotInput{VolumeSize: aws.Int64(3), Description: str("d"), ParentSnapshotId: str(snapshotID), Tags: []ebstypes.Tag{{Key: str("k"), Value: str("v")}}}, []string{
 			"ebs:StartSnapshot PUB:snapshot/* ebs:volumesize=3 ebs:description=d ebs:parentsnapshot=PUB:snapshot/" + snapshotID + " aws:requesttag/k=v !ec2:region",
+			"ebs:StartSnapshot PUB:snapshot/" + snapshotID + " aws:resourcetag/env=prod",
 			"ec2:CreateTags PUB:snapshot/* ec2:createaction=StartSnapshot aws:tagkeys=k ec2:region=" + region,
 		}},
 		{"StartSnapshot", &ebs.StartSnapshotInput{}, one("ebs:StartSnapshot PUB:snapshot/*")},

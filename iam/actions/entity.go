@@ -1,6 +1,7 @@
 package actions
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -91,4 +92,34 @@ func createOIDCProvider(r *request, in *iam.CreateOpenIDConnectProviderInput) {
 	if len(tags) > 0 {
 		r.needAction("iam:TagOpenIDConnectProvider", x, tags)
 	}
+}
+
+// needPassRole adds that the caller may hand a role to a service.
+func (r *request) needPassRole(arn, service string) {
+	r.needAction("iam:PassRole", r.needs.kind("iam", "role").exactly(r.env, arn), key("iam:passedtoservice", service))
+}
+
+func deleteServiceCredential(r *request, in *iam.DeleteServiceSpecificCredentialInput) {
+	r.needCredential(in.UserName, in.ServiceSpecificCredentialId)
+}
+
+func resetServiceCredential(r *request, in *iam.ResetServiceSpecificCredentialInput) {
+	r.needCredential(in.UserName, in.ServiceSpecificCredentialId)
+}
+
+func updateServiceCredential(r *request, in *iam.UpdateServiceSpecificCredentialInput) {
+	r.needCredential(in.UserName, in.ServiceSpecificCredentialId)
+}
+
+// needCredential adds the user of a service-specific credential, with the credential's service.
+func (r *request) needCredential(user, id *string) {
+	name := cmp.Or(aws.ToString(user), r.caller.UserName)
+	var service []fact
+	if r.view != nil {
+		u, _ := fsm.UserByName(r.view, r.account(), name)
+		if x, ok := fsm.CredentialOf(r.view, r.account(), u.ID, fsm.ServiceSpecific, aws.ToString(id)); ok {
+			service = key("iam:servicespecificcredentialservicename", x.Body)
+		}
+	}
+	r.need(r.needs.kind("iam", "user").named(r.env, name), service)
 }

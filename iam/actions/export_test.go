@@ -11,3 +11,13 @@ func Compile(service, op string, in reflect.Type) error {
 	_, err = n.compile(n.ops[service][op].row, in)
 	return err
 }
+
+// HasType tells whether Hive has a type of resource in any service.
+func HasType(name string) bool {
+	for _, s := range mustParse().services {
+		if s.resources[name] != nil {
+			return true
+		}
+	}
+	return false
+}

@@ -2,8 +2,6 @@ package actions
 
 import (
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -36,8 +34,7 @@ func checkRows(t *testing.T, service string, rows []row) {
 	}
 }
 
-// checkRow holds that pages and policies can know the actions and condition keys of a request: its row names the actions, and
-// Keys has the keys.
+// checkRow holds that the row of a request names its actions.
 func checkRow(t *testing.T, n *Needs, service, op string, got []protocol.Access) {
 	t.Helper()
 	row, ok := n.Row(service, op)
@@ -45,15 +42,8 @@ func checkRow(t *testing.T, n *Needs, service, op string, got []protocol.Access)
 		if ok && a.Resource != "*" && service != "tagging" && !slices.Contains(row.Actions(), a.Action) {
 			t.Errorf("%s %s needs %s, and its row has %v", service, op, a.Action, row.Actions())
 		}
-		for key := range a.Context {
-			if !slices.ContainsFunc(allKeys(), func(k string) bool { return k == key || strings.HasSuffix(k, "/") && strings.HasPrefix(key, k) }) {
-				t.Errorf("%s %s has the condition key %s, which Keys has not", service, op, key)
-			}
-		}
 	}
 }
-
-var allKeys = sync.OnceValue(Keys)
 
 func TestUsersAreNamedWithTheirPaths(t *testing.T) {
 	checkRows(t, "iam", []row{

@@ -23,7 +23,7 @@ func createJob(r *request, in *s3control.CreateJobInput) {
 		r.needAction("s3:PutJobTagging", everything, tags)
 	}
 	for _, arn := range given(in.RoleArn) {
-		r.needAction("iam:PassRole", target{arn: arn, kind: r.needs.kind("iam", "role")}, key("iam:passedtoservice", "batchoperations.s3.amazonaws.com"))
+		r.needPassRole(arn, "batchoperations.s3.amazonaws.com")
 	}
 }
 

@@ -13,21 +13,62 @@ import (
 )
 
 // needTemplate adds that the operation's action is needed on the launch template that a request names by its id or by its name.
-func (r *request) needTemplate(id, name *string) {
+func (r *request) needTemplate(id, name *string, keys ...[]fact) {
 	if r.view != nil && aws.ToString(id) == "" {
 		if x, ok := fsm.LaunchTemplateNamed(r.view, r.account(), aws.ToString(name)); ok {
 			id = aws.String(string(x.ID))
 		}
 	}
-	r.need(r.one("launch-template", id))
+	r.need(r.one("launch-template", id), keys...)
 }
 
 func createTemplateVersion(r *request, in *sdk.CreateLaunchTemplateVersionInput) {
 	r.needTemplate(in.LaunchTemplateId, in.LaunchTemplateName)
+	if !aws.ToBool(in.ResolveAlias) {
+		return
+	}
+	if image := valueOf(in.LaunchTemplateData).ImageId; aws.ToString(image) != "" {
+		r.needImageParameter(image)
+	} else {
+		r.needImageParameters(in.LaunchTemplateId, in.LaunchTemplateName)
+	}
+}
+
+func describeTemplateVersions(r *request, in *sdk.DescribeLaunchTemplateVersionsInput) {
+	r.need(everything)
+	if aws.ToBool(in.ResolveAlias) {
+		r.needImageParameters(in.LaunchTemplateId, in.LaunchTemplateName)
+	}
+}
+
+// needImageParameter adds the parameter that an image id refers to, because ResolveAlias answers with its value.
+func (r *request) needImageParameter(image *string) {
+	if name, ok := launchtemplate.Parameter(image); ok {
+		r.needAction("ssm:GetParameters", r.parameter(name))
+	}
+}
+
+// needImageParameters adds the parameters in all versions of a launch template, or of all templates if none is named.
+func (r *request) needImageParameters(id, name *string) {
+	if r.view == nil {
+		return
+	}
+	all := aws.ToString(id)+aws.ToString(name) == ""
+	for _, x := range fsm.LaunchTemplates.By(r.view, fsm.ByAccount, r.caller.Account) {
+		if !all && string(x.ID) != aws.ToString(id) && x.Name != aws.ToString(name) {
+			continue
+		}
+		for _, version := range fsm.VersionsOf(r.view, x.ID) {
+			if data, err := launchtemplate.Decode(version.Data); err == nil { // else the handler fails too
+				r.needImageParameter(data.ImageId)
+			}
+		}
+	}
 }
 
 func modifyTemplate(r *request, in *sdk.ModifyLaunchTemplateInput) {
-	r.needTemplate(in.LaunchTemplateId, in.LaunchTemplateName)
+	r.needTemplate(in.LaunchTemplateId, in.LaunchTemplateName,
+		key("ec2:attribute", "DefaultVersion"), key("ec2:attribute/defaultversion", given(in.DefaultVersion)...))
 }
 
 func deleteTemplate(r *request, in *sdk.DeleteLaunchTemplateInput) {
@@ -71,8 +112,9 @@ func (r *request) fromTemplate(arn []string, in *sdk.RunInstancesInput) {
 	named := map[string]bool{
 		"image": in.ImageId != nil, "key-pair": in.KeyName != nil, "volume": len(in.BlockDeviceMappings) > 0, "snapshot": len(in.BlockDeviceMappings) > 0,
 		"network-interface": len(in.NetworkInterfaces) > 0, "subnet": in.SubnetId != nil || len(in.NetworkInterfaces) > 0,
-		"security-group":  len(in.SecurityGroupIds)+len(in.SecurityGroups)+len(in.NetworkInterfaces) > 0,
-		"placement-group": valueOf(in.Placement).GroupName != nil || valueOf(in.Placement).GroupId != nil,
+		"security-group":       len(in.SecurityGroupIds)+len(in.SecurityGroups)+len(in.NetworkInterfaces) > 0,
+		"capacity-reservation": in.CapacityReservationSpecification != nil,
+		"placement-group":      valueOf(in.Placement).GroupName != nil || valueOf(in.Placement).GroupId != nil,
 	}
 	for i, x := range r.out {
 		if x.Action != r.action {

@@ -13,6 +13,10 @@ import (
 
 // Needs works out the permissions that requests need. It is safe for concurrent use.
 type Needs struct {
+	// AdmitsFlowLogs tells whether a bucket's policy lets the log delivery service write an object for an account. It is
+	// set before the first request. Without it no policy does.
+	AdmitsFlowLogs func(v *fsm.View, account fsm.AccountID, bucket, key string) bool
+
 	region   string
 	view     func(func(*fsm.View) error) error
 	all      *catalogue

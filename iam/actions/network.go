@@ -1,6 +1,8 @@
 package actions
 
 import (
+	"cmp"
+
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 
@@ -68,12 +70,12 @@ func (r *request) vpcOf(subnet *string) fsm.VPCID {
 	return vpc.ID
 }
 
-// vpcKeys returns the condition key of a subnet's VPC.
+// vpcKeys returns the condition key of a subnet's VPC, and without a subnet that of the default VPC.
 func (r *request) vpcKeys(subnet *string) []fact {
-	if s, ok := r.subnet(subnet); ok {
-		return key("ec2:vpc", r.arnOf("vpc", (*string)(&s.VPC))...)
+	if _, ok := r.subnet(subnet); !ok && aws.ToString(subnet) != "" {
+		return nil
 	}
-	return nil
+	return key("ec2:vpc", r.arnOf("vpc", aws.String(string(r.vpcOf(subnet))))...)
 }
 
 func (r *request) subnet(id *string) (s fsm.Subnet, ok bool) {
@@ -81,4 +83,33 @@ func (r *request) subnet(id *string) (s fsm.Subnet, ok bool) {
 		s, ok = fsm.Subnets.Get(r.view, fsm.SubnetID(aws.ToString(id)))
 	}
 	return s, ok && s.Account == r.account()
+}
+
+func createSecurityGroup(r *request, in *sdk.CreateSecurityGroupInput) {
+	r.need(r.any("security-group"), tagsFor("security-group", in.TagSpecifications))
+	r.needEach("vpc", chosen(cmp.Or(aws.ToString(in.VpcId), string(r.vpcOf(nil)))))
+	r.needTagging(in.TagSpecifications)
+}
+
+func createPeering(r *request, in *sdk.CreateVpcPeeringConnectionInput) {
+	side := func(owner, vpc *string) fsm.PeeringSide {
+		account := cmp.Or(fsm.AccountID(aws.ToString(owner)), r.account())
+		return fsm.PeeringSide{Account: account, VPC: fsm.VPCID(aws.ToString(vpc))}
+	}
+	x := r.any("vpc-peering-connection")
+	x.facts = peeringFacts(side(nil, in.VpcId), side(in.PeerOwnerId, in.PeerVpcId))
+	r.need(r.one("vpc", in.VpcId))
+	r.need(x, tagsFor("vpc-peering-connection", in.TagSpecifications))
+	r.needTagging(in.TagSpecifications)
+}
+
+func acceptPeering(r *request, in *sdk.AcceptVpcPeeringConnectionInput) {
+	r.need(r.one("vpc-peering-connection", in.VpcPeeringConnectionId))
+	if r.view == nil {
+		return
+	}
+	x, _ := fsm.Peerings.Get(r.view, fsm.PeeringID(aws.ToString(in.VpcPeeringConnectionId)))
+	if x.Accepter.Account == r.account() {
+		r.needEach("vpc", chosen(x.Accepter.VPC))
+	}
 }

@@ -1,6 +1,7 @@
 package actions
 
 import (
+	"strconv"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -31,7 +32,8 @@ func putParameter(r *request, in *ssm.PutParameterInput) {
 	for _, t := range in.Tags {
 		tags = append(tags, requestTag(aws.ToString(t.Key), aws.ToString(t.Value))...)
 	}
-	r.needParameters(given(in.Name), tags, key("ssm:overwrite", given(in.Overwrite)...))
+	r.needParameters(given(in.Name), tags, key("ssm:overwrite", strconv.FormatBool(aws.ToBool(in.Overwrite))),
+		key("ssm:policies", strconv.FormatBool(strings.Trim(aws.ToString(in.Policies), "[] ") != "")))
 	if len(tags) > 0 {
 		r.needAction("ssm:AddTagsToResource", r.parameter(aws.ToString(in.Name)), tags)
 	}
@@ -56,7 +58,8 @@ func getParametersByPath(r *request, in *ssm.GetParametersByPathInput) {
 	if strings.HasPrefix(path+"/", fsm.PublicPath) {
 		owner = ""
 	}
-	r.need(target{kind: kind, arn: kind.arnOf(owner, path[1:])}, key("ssm:recursive", given(in.Recursive)...))
+	x := target{kind: kind, arn: kind.arnOf(owner, path[1:]), record: r.lookup(kind, path[1:])}
+	r.need(x, key("ssm:recursive", strconv.FormatBool(aws.ToBool(in.Recursive))))
 }
 
 func addParameterTags(r *request, in *ssm.AddTagsToResourceInput) {

@@ -12,6 +12,7 @@ type resource struct {
 	name  string // "instance"
 	arn   string // "arn:aws:ec2:${Region}:${Account}:instance/${Id}"
 	id    string // what ids of this type begin with, without the dash: "i"
+	key   string // the condition key of its id, in lower case; "": none
 	state string // how its record is found; "": it is not
 	// tagged is what the service's tagging actions call the type: "MFADevice" for iam:TagMFADevice.
 	tagged string
@@ -114,6 +115,8 @@ func (s *service) header(line string) error {
 			switch name, value, _ := strings.Cut(t, "="); name {
 			case "id":
 				r.id = value
+			case "key":
+				r.key = strings.ToLower(value)
 			case "state":
 				r.state = value
 			case "tagged":
@@ -208,7 +211,6 @@ func (c *catalogue) need(s *service, op string, tokens []string) (Need, error) {
 			return n, err
 		}
 	}
-	n.tell()
 	return n, nil
 }
 
@@ -281,32 +283,6 @@ func readKey(t string) (keyText, error) {
 		return keyText{}, fmt.Errorf("%q is not a name and a source", t)
 	}
 	return keyText{name, value}, nil
-}
-
-// tell lists the condition keys of the clauses, for Keys.
-func (n *Need) tell() {
-	t := &n.text
-	for _, k := range t.keys {
-		n.Keys = append(n.Keys, k.name)
-	}
-	for _, k := range t.tags {
-		n.Keys = append(n.Keys, tagKeysOf[k.name]...)
-	}
-	if t.attributes {
-		n.Keys = append(n.Keys, "ec2:Attribute", "ec2:Attribute/${AttributeName}")
-	}
-	if t.existing {
-		n.Keys = append(n.Keys, "s3:ExistingObjectTag/${TagKey}")
-	}
-	if t.form == "made" {
-		n.Keys = append(n.Keys, "ec2:CreateAction", "aws:RequestTag/${TagKey}", "aws:TagKeys")
-	}
-}
-
-var tagKeysOf = map[string][]string{
-	"tags":       {"aws:RequestTag/${TagKey}", "aws:TagKeys"},
-	"tagkeys":    {"aws:TagKeys"},
-	"objecttags": {"s3:RequestObjectTag/${TagKey}", "s3:RequestObjectTagKeys"},
 }
 
 // taggingAction returns the action that tags or untags a type of resource; "" where the file names none.

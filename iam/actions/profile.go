@@ -9,13 +9,15 @@ import (
 )
 
 func associateProfile(r *request, in *sdk.AssociateIamInstanceProfileInput) {
-	r.need(r.one("instance", in.InstanceId), key("ec2:newinstanceprofile", r.profileARN(in.IamInstanceProfile)...))
-	r.needRole(in.IamInstanceProfile)
+	instance := r.one("instance", in.InstanceId)
+	r.need(instance, key("ec2:newinstanceprofile", r.profileARN(in.IamInstanceProfile)...))
+	r.needRole(in.IamInstanceProfile, instance)
 }
 
 func replaceProfile(r *request, in *sdk.ReplaceIamInstanceProfileAssociationInput) {
-	r.need(r.associated(in.AssociationId), key("ec2:newinstanceprofile", r.profileARN(in.IamInstanceProfile)...))
-	r.needRole(in.IamInstanceProfile)
+	instance := r.associated(in.AssociationId)
+	r.need(instance, key("ec2:newinstanceprofile", r.profileARN(in.IamInstanceProfile)...))
+	r.needRole(in.IamInstanceProfile, instance)
 }
 
 func disassociateProfile(r *request, in *sdk.DisassociateIamInstanceProfileInput) {
@@ -46,9 +48,10 @@ func (r *request) profileARN(spec *types.IamInstanceProfileSpecification) []stri
 }
 
 // needRole adds that the caller may pass the role of an instance profile on to EC2.
-func (r *request) needRole(spec *types.IamInstanceProfileSpecification) {
+func (r *request) needRole(spec *types.IamInstanceProfileSpecification, instance target) {
 	for _, profile := range given(valueOf(spec).Arn, valueOf(spec).Name) {
-		r.needAction("iam:PassRole", r.roleOf(profile), key("iam:passedtoservice", "ec2.amazonaws.com"))
+		r.needAction("iam:PassRole", r.roleOf(profile), key("iam:passedtoservice", "ec2.amazonaws.com"),
+			key("iam:associatedresourcearn", instance.arn))
 	}
 }
 

@@ -179,16 +179,16 @@ func (s *step) given(dst []fact, e *env, t *target) []fact {
 // context returns the condition keys of a need on one resource: those of every request, those that this one gives, and those
 // that the resource's record has and the request does not give.
 func (e *env) context(base map[string][]string, t *target, given []fact) map[string][]string {
-	if len(given)+len(t.more)+len(t.facts)+len(t.tags) == 0 {
+	hasID := t.kind != nil && t.kind.key != "" && (t.found || lastOf(t.arn) == "*")
+	if !hasID && len(given)+len(t.more)+len(t.facts)+len(t.lists)+len(t.tags) == 0 {
 		return base
 	}
 	c := make(map[string][]string, len(base)+len(given)+len(t.more)+len(t.facts)+2*len(t.tags)+2)
 	maps.Copy(c, base)
-	for _, f := range given {
-		c[f.key] = append(c[f.key], f.value)
-	}
-	for _, f := range t.more {
-		c[f.key] = append(c[f.key], f.value)
+	for _, facts := range [...][]fact{given, t.more, t.lists} {
+		for _, f := range facts {
+			c[f.key] = append(c[f.key], f.value)
+		}
 	}
 	for _, f := range t.facts {
 		if c[f.key] == nil {
@@ -196,10 +196,24 @@ func (e *env) context(base map[string][]string, t *target, given []fact) map[str
 		}
 	}
 	e.needs.resourceTags(c, t)
-	for _, zone := range c["ec2:availabilityzone"] {
+	if hasID { // "*" for a new resource, as in AWS
+		c[t.kind.key] = []string{lastOf(t.arn)}
+	}
+	for i, zone := range c["ec2:availabilityzone"] {
+		c["ec2:availabilityzone"][i] = e.needs.zoneName(zone)
 		c["ec2:availabilityzoneid"] = append(c["ec2:availabilityzoneid"], fsm.ZoneID(e.needs.region, zone))
 	}
 	return c
+}
+
+// zoneName returns the name of an Availability Zone that a request gives by its name or by its id.
+func (n *Needs) zoneName(zone string) string {
+	for letter := 'a'; letter <= 'z' && strings.Contains(zone, "-az"); letter++ {
+		if name := n.region + string(letter); fsm.ZoneID(n.region, name) == zone {
+			return name
+		}
+	}
+	return zone
 }
 
 // resourceTags adds the tags of a resource as aws:ResourceTag, and as the service's own key where it has one.

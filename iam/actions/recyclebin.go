@@ -22,5 +22,13 @@ func findRecycled(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	if !ok || x.Account != owner {
 		return record{}, false
 	}
-	return record{tags: x.Tags}, true
+	r := record{tags: x.Tags}
+	if volume, ok := fsm.Volumes.Get(v, fsm.VolumeID(id)); ok {
+		r.facts = append(volumeFacts(volume, len(volume.Key) > 0), fact{"ec2:availabilityzone", volume.Zone})
+	} else if snapshot, ok := fsm.Snapshots.Get(v, fsm.SnapshotID(id)); ok {
+		r.facts = snapshotFacts(snapshot, owner)
+	} else if x.Image != nil {
+		r.facts = imageFacts(owner, x.Image.Public)
+	}
+	return r, true
 }

@@ -16,7 +16,8 @@ import (
 // request is a request whose needs a rule in Go works out: the rule calls need for each.
 type request struct {
 	*env
-	action string // of the operation: "ec2:RunInstances"
+	action string   // of the operation: "ec2:RunInstances"
+	zones  []string // of the Auto Scaling group whose launches are checked
 	out    []protocol.Access
 }
 
@@ -34,72 +35,97 @@ func ruleOf[In any](run func(*request, *In)) rule {
 // rules has the rules by signing name and operation.
 var rules = map[string]rule{
 	"autoscaling CreateAutoScalingGroup":              ruleOf(createScalingGroup),
+	"autoscaling DeletePolicy":                        ruleOf(deleteScalingPolicy),
+	"autoscaling ExecutePolicy":                       ruleOf(executeScalingPolicy),
 	"autoscaling SetInstanceHealth":                   ruleOf(setInstanceHealth),
 	"autoscaling StartInstanceRefresh":                ruleOf(startRefresh),
 	"autoscaling TerminateInstanceInAutoScalingGroup": ruleOf(terminateScaled),
 	"autoscaling UpdateAutoScalingGroup":              ruleOf(updateScalingGroup),
 	"ebs StartSnapshot":                               ruleOf(startSnapshot),
+	"ec2 AcceptVpcPeeringConnection":                  ruleOf(acceptPeering),
 	"ec2 AssociateIamInstanceProfile":                 ruleOf(associateProfile),
 	"ec2 AuthorizeSecurityGroupIngress":               ruleOf(authorizeIngress),
 	"ec2 CancelImportTask":                            ruleOf(cancelImportTask),
+	"ec2 CopySnapshot":                                ruleOf(copySnapshot),
 	"ec2 CreateFlowLogs":                              ruleOf(createFlowLogs),
+	"ec2 CreateImage":                                 ruleOf(createImage),
 	"ec2 CreateLaunchTemplateVersion":                 ruleOf(createTemplateVersion),
 	"ec2 CreateNetworkInterface":                      ruleOf(createNetworkInterface),
+	"ec2 CreateSecurityGroup":                         ruleOf(createSecurityGroup),
 	"ec2 CreateSnapshot":                              ruleOf(createSnapshot),
 	"ec2 CreateSnapshots":                             ruleOf(createSnapshots),
 	"ec2 CreateTags":                                  ruleOf(createTags),
 	"ec2 CreateVolume":                                ruleOf(createVolume),
+	"ec2 CreateVpcPeeringConnection":                  ruleOf(createPeering),
 	"ec2 DeleteKeyPair":                               ruleOf(deleteKeyPair),
 	"ec2 DeleteLaunchTemplate":                        ruleOf(deleteTemplate),
 	"ec2 DeleteLaunchTemplateVersions":                ruleOf(deleteTemplateVersions),
 	"ec2 DeleteSecurityGroup":                         ruleOf(deleteSecurityGroup),
 	"ec2 DeleteTags":                                  ruleOf(deleteTags),
+	"ec2 DescribeLaunchTemplateVersions":              ruleOf(describeTemplateVersions),
+	"ec2 DetachVolume":                                ruleOf(detachVolume),
 	"ec2 DisassociateIamInstanceProfile":              ruleOf(disassociateProfile),
 	"ec2 ExportImage":                                 ruleOf(exportImage),
 	"ec2 ImportImage":                                 ruleOf(importImage),
 	"ec2 ImportSnapshot":                              ruleOf(importSnapshot),
+	"ec2 LockSnapshot":                                ruleOf(lockSnapshot),
+	"ec2 ModifyImageAttribute":                        ruleOf(modifyImageAttribute),
 	"ec2 ModifyLaunchTemplate":                        ruleOf(modifyTemplate),
+	"ec2 ModifySnapshotAttribute":                     ruleOf(modifySnapshotAttribute),
 	"ec2 ReplaceIamInstanceProfileAssociation":        ruleOf(replaceProfile),
 	"ec2 RevokeSecurityGroupIngress":                  ruleOf(revokeIngress),
 	"ec2 RunInstances":                                ruleOf(launchInstances),
+	"ec2 UnlockSnapshot":                              ruleOf(unlockSnapshot),
 	"ec2 UpdateSecurityGroupRuleDescriptionsEgress":   ruleOf(describeEgress),
 	"ec2 UpdateSecurityGroupRuleDescriptionsIngress":  ruleOf(describeIngress),
 	"iam CreateOpenIDConnectProvider":                 ruleOf(createOIDCProvider),
 	"iam CreateServiceLinkedRole":                     ruleOf(createServiceLinkedRole),
+	"iam DeleteServiceSpecificCredential":             ruleOf(deleteServiceCredential),
 	"iam GetAccessKeyLastUsed":                        ruleOf(getAccessKeyLastUsed),
 	"iam GetServiceLinkedRoleDeletionStatus":          ruleOf(getRoleDeletionStatus),
+	"iam ResetServiceSpecificCredential":              ruleOf(resetServiceCredential),
 	"iam UpdateGroup":                                 ruleOf(updateGroup),
 	"iam UpdateServerCertificate":                     ruleOf(updateServerCertificate),
+	"iam UpdateServiceSpecificCredential":             ruleOf(updateServiceCredential),
 	"iam UpdateUser":                                  ruleOf(updateUser),
-	"s3 CreateJob":                                    ruleOf(createJob),
-	"s3 CreateAccessPoint":                            ruleOf(createAccessPoint),
-	"s3 DeleteObjects":                                ruleOf(deleteObjects),
 	"kms CancelKeyDeletion":                           onKey[kms.CancelKeyDeletionInput](),
 	"kms CreateAlias":                                 ruleOf(createAlias),
 	"kms CreateKey":                                   ruleOf(createKey),
 	"kms Decrypt":                                     ruleOf(decrypt),
 	"kms DeleteAlias":                                 ruleOf(deleteAlias),
-	"kms DescribeKey":                                 onKey[kms.DescribeKeyInput](),
-	"kms DisableKey":                                  onKey[kms.DisableKeyInput](),
+	"kms DescribeKey":                                 ruleOf(describeKey),
+	"kms DisableKey":                                  ruleOf(disableKey),
 	"kms DisableKeyRotation":                          onKey[kms.DisableKeyRotationInput](),
 	"kms EnableKey":                                   onKey[kms.EnableKeyInput](),
-	"kms EnableKeyRotation":                           onKey[kms.EnableKeyRotationInput](),
-	"kms Encrypt":                                     onKey[kms.EncryptInput](),
-	"kms GenerateDataKey":                             onKey[kms.GenerateDataKeyInput](),
-	"kms GenerateDataKeyWithoutPlaintext":             onKey[kms.GenerateDataKeyWithoutPlaintextInput](),
+	"kms EnableKeyRotation":                           ruleOf(enableKeyRotation),
+	"kms Encrypt":                                     ruleOf(encrypt),
+	"kms GenerateDataKey":                             ruleOf(generateDataKey),
+	"kms GenerateDataKeyWithoutPlaintext":             ruleOf(generateSealedDataKey),
 	"kms GetKeyPolicy":                                onKey[kms.GetKeyPolicyInput](),
 	"kms GetKeyRotationStatus":                        onKey[kms.GetKeyRotationStatusInput](),
 	"kms ListKeyPolicies":                             onKey[kms.ListKeyPoliciesInput](),
 	"kms ListKeyRotations":                            onKey[kms.ListKeyRotationsInput](),
 	"kms ListResourceTags":                            onKey[kms.ListResourceTagsInput](),
-	"kms PutKeyPolicy":                                onKey[kms.PutKeyPolicyInput](),
+	"kms PutKeyPolicy":                                ruleOf(putKeyPolicy),
 	"kms ReEncrypt":                                   ruleOf(reEncrypt),
 	"kms RotateKeyOnDemand":                           onKey[kms.RotateKeyOnDemandInput](),
-	"kms ScheduleKeyDeletion":                         onKey[kms.ScheduleKeyDeletionInput](),
-	"kms TagResource":                                 onKey[kms.TagResourceInput](),
-	"kms UntagResource":                               onKey[kms.UntagResourceInput](),
+	"kms ScheduleKeyDeletion":                         ruleOf(scheduleKeyDeletion),
+	"kms TagResource":                                 ruleOf(tagKey),
+	"kms UntagResource":                               ruleOf(untagKey),
 	"kms UpdateAlias":                                 ruleOf(updateAlias),
 	"kms UpdateKeyDescription":                        onKey[kms.UpdateKeyDescriptionInput](),
+	"monitoring EnableAlarmActions":                   ruleOf(enableAlarmActions),
+	"monitoring PutMetricAlarm":                       ruleOf(putMetricAlarm),
+	"monitoring SetAlarmState":                        ruleOf(setAlarmState),
+	"route53 AssociateVPCWithHostedZone":              ruleOf(associateZone),
+	"route53 ChangeResourceRecordSets":                ruleOf(changeRecordSets),
+	"route53 CreateHostedZone":                        ruleOf(createZone),
+	"route53 DisassociateVPCFromHostedZone":           ruleOf(disassociateZone),
+	"route53 ListHostedZonesByVPC":                    ruleOf(listZonesOfVPC),
+	"s3 CreateAccessPoint":                            ruleOf(createAccessPoint),
+	"s3 CreateJob":                                    ruleOf(createJob),
+	"s3 DeleteObjects":                                ruleOf(deleteObjects),
+	"s3 UpdateObjectEncryption":                       ruleOf(updateObjectEncryption),
 	"ssm AddTagsToResource":                           ruleOf(addParameterTags),
 	"ssm DeleteParameter":                             ruleOf(deleteParameter),
 	"ssm DeleteParameters":                            ruleOf(deleteParameters),
@@ -116,20 +142,18 @@ var rules = map[string]rule{
 	"tagging UntagResources":                          ruleOf(untagResources),
 }
 
-// ruleKeys has the condition keys that rules give besides those of rows and records, in lower case.
-var ruleKeys = []string{
-	"autoscaling:maxsize", "autoscaling:minsize", "autoscaling:targetgrouparns", "autoscaling:vpczoneidentifiers",
-	"ebs:description", "ebs:parentsnapshot", "ebs:volumesize", "ec2:associatepublicipaddress", "ec2:createaction",
-	"ec2:ebsoptimized", "ec2:instancemarkettype", "ec2:instancemetadatatags", "ec2:islaunchtemplateresource", "ec2:launchtemplate", "ec2:location", "ec2:newinstanceprofile",
-	"ec2:volumeinitializationrate", "iam:awsservicename", "iam:passedtoservice", "s3:requestjoboperation", "s3:requestjobpriority", "ssm:overwrite", "ssm:recursive",
-}
-
 // need adds that the operation's own action is needed on a resource, under condition keys that the request gives.
 func (r *request) need(x target, keys ...[]fact) { r.needAction(r.action, x, keys...) }
 
 // needAction adds that an action is needed on a resource.
 func (r *request) needAction(action string, x target, keys ...[]fact) {
 	r.out = append(r.out, protocol.Access{Action: action, Resource: x.arn, Context: r.context(r.needs.everywhere(action), &x, slices.Concat(keys...))})
+}
+
+// needNoDeny adds an action that a service does for the caller, unless the caller is explicitly denied it.
+func (r *request) needNoDeny(action string, x target, keys ...[]fact) {
+	r.needAction(action, x, keys...)
+	r.out[len(r.out)-1].UnlessDenied = true
 }
 
 // everything is the resource *.

@@ -1,7 +1,9 @@
 package actions
 
 import (
+	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -55,21 +57,97 @@ func createScalingGroup(r *request, in *autoscaling.CreateAutoScalingGroupInput)
 	for _, x := range in.TrafficSources {
 		sources = append(sources, aws.ToString(x.Identifier))
 	}
-	r.need(r.scalingGroup(in.AutoScalingGroupName), tags, sizeKeys(in.MinSize, in.MaxSize), key("autoscaling:trafficsourceidentifiers", sources...),
+	launches := scaledLaunches(in.LaunchTemplate, in.MixedInstancesPolicy)
+	r.need(r.scalingGroup(in.AutoScalingGroupName), tags, launchKeys(launches),
+		sizeKeys(in.MinSize, in.MaxSize), key("autoscaling:trafficsourceidentifiers", sources...),
 		key("autoscaling:targetgrouparns", slices.Concat(in.TargetGroupARNs, sources)...), placeKeys(in.VPCZoneIdentifier))
-	r.needScaledLaunch(in.LaunchTemplate, in.MixedInstancesPolicy, in.VPCZoneIdentifier, in.PlacementGroup)
+	r.needScaledLaunch(launches, scalingSites{in.VPCZoneIdentifier, in.AvailabilityZones}, in.PlacementGroup)
+	r.needScalingRole(in.ServiceLinkedRoleARN)
+	if r.linkedRole(principal.ScalingService).name == "" {
+		r.needLinkedRole(principal.ScalingService)
+	}
+}
+
+// needScalingRole adds iam:PassRole for a service-linked role with a custom suffix, which may have other keys.
+func (r *request) needScalingRole(role *string) {
+	if arn := aws.ToString(role); arn != "" && arn != r.linkedRole(principal.ScalingService).arn {
+		r.needPassRole(arn, principal.ScalingService)
+	}
 }
 
 func updateScalingGroup(r *request, in *autoscaling.UpdateAutoScalingGroupInput) {
-	r.need(r.scalingGroup(in.AutoScalingGroupName), sizeKeys(in.MinSize, in.MaxSize), placeKeys(in.VPCZoneIdentifier))
-	r.needScaledLaunch(in.LaunchTemplate, in.MixedInstancesPolicy, in.VPCZoneIdentifier, in.PlacementGroup)
+	launches := scaledLaunches(in.LaunchTemplate, in.MixedInstancesPolicy)
+	r.need(r.scalingGroup(in.AutoScalingGroupName), launchKeys(launches),
+		sizeKeys(in.MinSize, in.MaxSize), placeKeys(in.VPCZoneIdentifier))
+	sites := scalingSites{in.VPCZoneIdentifier, in.AvailabilityZones}
+	if len(launches) > 0 && len(sites.subnets())+len(sites.AvailabilityZones) == 0 {
+		sites = r.sitesOf(in.AutoScalingGroupName)
+	}
+	r.needScaledLaunch(launches, sites, in.PlacementGroup)
+	r.needScalingRole(in.ServiceLinkedRoleARN)
 }
 
 func startRefresh(r *request, in *autoscaling.StartInstanceRefreshInput) {
-	r.need(r.scalingGroup(in.AutoScalingGroupName))
-	if d := in.DesiredConfiguration; d != nil {
-		r.needScaledLaunch(d.LaunchTemplate, d.MixedInstancesPolicy, nil, nil)
+	d := valueOf(in.DesiredConfiguration)
+	launches := scaledLaunches(d.LaunchTemplate, d.MixedInstancesPolicy)
+	r.need(r.scalingGroup(in.AutoScalingGroupName), launchKeys(launches))
+	if len(launches) > 0 {
+		r.needScaledLaunch(launches, r.sitesOf(in.AutoScalingGroupName), nil)
 	}
+}
+
+func deleteScalingPolicy(r *request, in *autoscaling.DeletePolicyInput) {
+	r.need(r.groupOfPolicy(in.AutoScalingGroupName, in.PolicyName))
+}
+
+func executeScalingPolicy(r *request, in *autoscaling.ExecutePolicyInput) {
+	r.need(r.groupOfPolicy(in.AutoScalingGroupName, in.PolicyName))
+}
+
+// groupOfPolicy returns the group of a scaling policy. A policy's ARN decides, whichever group the request names.
+func (r *request) groupOfPolicy(group, policy *string) target {
+	if r.view != nil {
+		if p, ok := fsm.ScalingPolicyOf(r.view, r.account(), aws.ToString(policy)); ok {
+			group = &p.GroupName
+		}
+	}
+	return r.scalingGroup(group)
+}
+
+// scalingSites has the members of a group's definition that say where it launches.
+type scalingSites struct {
+	VPCZoneIdentifier *string
+	AvailabilityZones []string
+}
+
+func (s scalingSites) subnets() []string {
+	return strings.Fields(strings.ReplaceAll(aws.ToString(s.VPCZoneIdentifier), ",", " "))
+}
+
+// sitesOf returns the sites of a stored group. Without any, its launches need the permission for all subnets.
+func (r *request) sitesOf(group *string) (s scalingSites) {
+	if r.view != nil {
+		g, ok := fsm.ScalingGroups.Get(r.view, fsm.ScalingGroupKey(r.account(), aws.ToString(group)))
+		if ok && json.Unmarshal(g.Definition, &s) == nil {
+			return s
+		}
+	}
+	return scalingSites{}
+}
+
+// launchKeys returns Auto Scaling's condition keys about a group's launches.
+func launchKeys(launches []*ec2.RunInstancesInput) (out []fact) {
+	if len(launches) == 0 {
+		return nil
+	}
+	pinned := true
+	for _, in := range launches {
+		version := aws.ToString(in.LaunchTemplate.Version)
+		pinned = pinned && version != "" && !strings.HasPrefix(version, "$")
+		out = append(out, key("autoscaling:instancetypes", chosen(in.InstanceType)...)...)
+		out = append(out, key("autoscaling:imageid", given(in.ImageId)...)...)
+	}
+	return append(out, fact{"autoscaling:launchtemplateversionspecified", strconv.FormatBool(pinned)})
 }
 
 func sizeKeys(least, most *int32) []fact {
@@ -77,15 +155,13 @@ func sizeKeys(least, most *int32) []fact {
 }
 
 func placeKeys(subnets *string) []fact {
-	if aws.ToString(subnets) == "" {
-		return nil
-	}
-	return key("autoscaling:vpczoneidentifiers", strings.Split(*subnets, ",")...)
+	return key("autoscaling:vpczoneidentifiers", scalingSites{VPCZoneIdentifier: subnets}.subnets()...)
 }
 
-// needScaledLaunch adds that the caller may launch instances as the group will. The group launches them later for the account, so whoever
-// chooses its launch template could otherwise use images, subnets and roles that are not theirs to use.
-func (r *request) needScaledLaunch(template *types.LaunchTemplateSpecification, mixed *types.MixedInstancesPolicy, subnets, group *string) {
+// scaledLaunches returns a launch for each launch template and override of a group.
+func scaledLaunches(
+	template *types.LaunchTemplateSpecification, mixed *types.MixedInstancesPolicy,
+) []*ec2.RunInstancesInput {
 	var all []*ec2.RunInstancesInput
 	add := func(t *types.LaunchTemplateSpecification, o types.LaunchTemplateOverrides) {
 		if o.InstanceRequirements != nil {
@@ -111,13 +187,24 @@ func (r *request) needScaledLaunch(template *types.LaunchTemplateSpecification, 
 			add(usual, types.LaunchTemplateOverrides{})
 		}
 	}
-	own := r.action
-	r.action = "ec2:RunInstances"
-	for _, in := range all {
-		launchInstances(r, in)
+	return all
+}
+
+// needScaledLaunch adds that the caller may launch instances as the group will. The group launches them later for the account, so whoever
+// chooses its launch template could otherwise use images, subnets and roles that are not theirs to use.
+func (r *request) needScaledLaunch(launches []*ec2.RunInstancesInput, sites scalingSites, group *string) {
+	own, subnets := r.action, sites.subnets()
+	r.action, r.zones = "ec2:RunInstances", sites.AvailabilityZones
+	if len(launches) == 0 {
+		r.needEach("subnet", subnets)
 	}
-	if aws.ToString(subnets) != "" {
-		r.needEach("subnet", strings.Split(*subnets, ","))
+	// Each launch and each subnet is checked at least once. All pairs would let one request cost too much.
+	for i := 0; len(launches) > 0 && i < max(len(launches), len(subnets)); i++ {
+		in := *launches[i%len(launches)]
+		if len(subnets) > 0 {
+			in.SubnetId = &subnets[i%len(subnets)]
+		}
+		launchInstances(r, &in)
 	}
 	if aws.ToString(group) != "" {
 		r.need(r.one("placement-group", group))

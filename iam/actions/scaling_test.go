@@ -33,8 +33,9 @@ func TestAScalingGroupNeedsWhatItWillLaunch(t *testing.T) {
 	check(t, "a new group", run(alice, "CreateAutoScalingGroup", &autoscaling.CreateAutoScalingGroupInput{AutoScalingGroupName: str("new"), MaxSize: aws.Int32(9), LaunchTemplate: template, VPCZoneIdentifier: str(subnetID)}), []string{
 		"autoscaling:CreateAutoScalingGroup" + of + "*:autoScalingGroupName/new autoscaling:maxsize=9",
 		"ec2:RunInstances EC2:instance/* ec2:instancetype=t3.nano" + from, "ec2:RunInstances PUB:image/" + imageID + from, "ec2:RunInstances EC2:network-interface/*" + from,
-		"ec2:RunInstances EC2:volume/*" + from, "ec2:RunInstances EC2:subnet/*" + from, "ec2:RunInstances EC2:security-group/*", "ec2:RunInstances EC2:key-pair/laptop" + from,
-		"ec2:RunInstances EC2:launch-template/" + templateID, "ssm:GetParameters arn:aws:ssm:" + region + ":" + mine + ":parameter/my/image", "ec2:RunInstances EC2:subnet/" + subnetID,
+		"ec2:RunInstances EC2:volume/*" + from, "ec2:RunInstances EC2:subnet/" + subnetID, "ec2:RunInstances EC2:security-group/*", "ec2:RunInstances EC2:key-pair/laptop" + from,
+		"ec2:RunInstances EC2:launch-template/" + templateID, "ssm:GetParameters arn:aws:ssm:" + region + ":" + mine + ":parameter/my/image",
+		"iam:CreateServiceLinkedRole IAM:role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling",
 	})
 	anyType := &types.MixedInstancesPolicy{LaunchTemplate: &types.LaunchTemplate{
 		LaunchTemplateSpecification: template, Overrides: []types.LaunchTemplateOverrides{{InstanceRequirements: &types.InstanceRequirements{}}},

@@ -153,10 +153,11 @@ type term struct {
 type termKind uint8
 
 const (
-	ofMember termKind = iota
-	ofText            // a constant
-	ofCaller          // the name of the user who asks, the ARN of another caller
-	ofState           // what the resource's record says
+	ofMember  termKind = iota
+	ofText             // a constant
+	ofCaller           // the name of the user who asks, the ARN of another caller
+	ofAccount          // the caller's account
+	ofState            // what the resource's record says
 )
 
 // source gives the values of its first alternative that has any.
@@ -165,7 +166,7 @@ type source struct {
 	optional bool // without a value nothing is needed
 }
 
-// source reads alternatives: members, 'constants', *, caller, @. A ? at the end makes it optional.
+// source reads alternatives: members, 'constants', *, region, account, caller, @. A ? at the end makes it optional.
 func (b *builder) source(text string) (source, error) {
 	var s source
 	text, s.optional = strings.CutSuffix(text, "?")
@@ -185,6 +186,10 @@ func (b *builder) term(t string) (term, error) {
 		return term{kind: ofText, text: "*"}, nil
 	case t == "@":
 		return term{kind: ofState}, nil
+	case t == "region":
+		return term{kind: ofText, text: b.region}, nil
+	case t == "account":
+		return term{kind: ofAccount}, nil
 	case t == "caller":
 		return term{kind: ofCaller}, nil
 	case strings.HasPrefix(t, "'") && strings.HasSuffix(t, "'") && len(t) >= 2:
@@ -210,6 +215,8 @@ func (t *term) values(e *env, state string) []string {
 		return every(nil, e.in, t.path.fields, false)
 	case t.kind == ofText:
 		return []string{t.text}
+	case t.kind == ofAccount:
+		return []string{e.caller.Account}
 	case t.kind == ofCaller && e.caller.UserName != "":
 		return []string{e.caller.UserName}
 	case t.kind == ofCaller:

@@ -18,7 +18,7 @@ var finders = map[string]finder{
 	"saml-provider":      {arn: samlByARN},
 	"server-certificate": {name: findCertificate},
 	"principal":          {arn: principalByARN},
-	"bucket":             {name: findBucket},
+	"bucket":             {name: findBucket, arn: taggableByARN},
 	"job":                {name: findJob},
 	"access-point":       {name: findAccessPoint},
 
@@ -32,9 +32,12 @@ var finders = map[string]finder{
 	"subnet":           {name: findSubnet},
 	"security-group":   {name: findGroupOfVPC},
 	"interface":        {name: findInterface},
+	"address":          {name: findAddress},
+	"endpoint":         {name: findEndpoint},
+	"peering":          {name: findPeering},
 	"import":           {name: findImport},
 	"parameter":        {name: findParameter},
-	"alarm":            {name: findAlarm},
+	"alarm":            {name: findAlarm, arn: alarmByARN},
 	"scaling-group":    {name: findScalingGroup},
 	"customer-key":     {name: findCustomerKey},
 	"lifecycle-policy": {name: findLifecyclePolicy, arn: lifecyclePolicyByARN},
@@ -128,9 +131,12 @@ func findCertificate(v *fsm.View, owner fsm.AccountID, name string) (record, boo
 	return record{path: c.Path, name: c.Name, tags: c.Tags}, ok
 }
 
-// principalByARN finds the user or the role that a simulation is about.
+// principalByARN finds the user, role or policy that a simulation or a report is about.
 func principalByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
 	if r, ok := userByARN(v, owner, arn); ok && strings.Contains(arn, ":user/") {
+		return r, true
+	}
+	if r, ok := policyByARN(v, owner, arn); ok {
 		return r, true
 	}
 	return roleByARN(v, owner, arn)

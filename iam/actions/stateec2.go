@@ -1,6 +1,7 @@
 package actions
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -8,42 +9,21 @@ import (
 	"hive/fsm"
 )
 
-// recordKeys has the condition keys that records give, in lower case. A key that ends in a slash stands for all that
-// begin with it.
-var recordKeys = []string{
-	"aws:resourcetag/", "ec2:resourcetag/", "iam:resourcetag/", "aws:resourceaccount", "s3:resourceaccount", "s3:versionid",
-	"ec2:availabilityzone", "ec2:availabilityzoneid", "ec2:sourceavailabilityzone", "ec2:encrypted", "ec2:imageid", "ec2:imagetype", "ec2:instanceid",
-	"ec2:instanceautorecovery", "ec2:instancebandwidthweighting", "ec2:instanceprofile", "ec2:instancetype",
-	"ec2:keypairname", "ec2:keypairtype", "ec2:metadatahttpendpoint", "ec2:metadatahttpputresponsehoplimit", "ec2:metadatahttptokens",
-	"ec2:networkinterfaceid", "ec2:owner", "ec2:placementgroup", "ec2:placementgroupname", "ec2:placementgroupstrategy", "ec2:parentsnapshot", "ec2:parentvolume", "ec2:public", "ec2:rootdevicetype",
-	"ec2:securitygroupid", "ec2:snapshotid", "ec2:snapshottime", "ec2:subnet", "ec2:subnetid", "ec2:tenancy", "ec2:volumeid",
-	"ec2:volumeiops", "ec2:volumesize", "ec2:volumethroughput", "ec2:volumetype", "ec2:vpc", "ec2:vpcid",
-	"s3:dataaccesspointaccount", "s3:dataaccesspointarn", "s3:accesspointnetworkorigin",
-	"ec2:dhcpoptionsid", "ec2:internetgatewayid", "ec2:networkaclid", "ec2:routetableid",
-	"rbin:attribute/resourcetype",
-}
-
 // owned returns the record of a resource of the account, with its tags.
 func owned(v *fsm.View, id string, facts ...fact) (record, bool) {
 	return record{tags: fsm.TagsOf(v, id), facts: facts}, true
 }
 
-// findTags finds a resource whose condition keys are its id, its VPC and its tags.
+// findTags finds a resource whose condition keys are its VPC and its tags.
 func findTags(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	if !fsm.ResourceSeen(v, owner, id) {
 		return record{}, false
 	}
-	facts := []fact{{idKey(id), id}}
+	var facts []fact
 	if vpc := fsm.VPCOf(v, id); vpc != "" {
 		facts = append(facts, vpcFact(vpc))
 	}
 	return record{tags: fsm.TagsBy(v, owner, id), facts: facts}, true
-}
-
-// idKey returns the condition key that holds the id of a resource: "ec2:routetableid" for a route table.
-func idKey(id string) string {
-	kind, _ := fsm.ResourceOf(id)
-	return "ec2:" + strings.ToLower(kind.Trail[strings.LastIndexByte(kind.Trail, ':')+1:]) + "id"
 }
 
 func findInstance(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
@@ -51,17 +31,16 @@ func findInstance(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	if !ok || i.Account != owner {
 		return record{}, false
 	}
-	tokens, endpoint := "optional", "enabled"
-	if i.Metadata.TokensRequired {
-		tokens = "required"
-	}
-	if i.Metadata.Disabled {
-		endpoint = "disabled"
-	}
-	r, _ := owned(v, id, fact{"ec2:instanceid", id}, fact{"ec2:instancetype", i.Type}, fact{"ec2:availabilityzone", i.Zone},
-		fact{"ec2:instanceautorecovery", "default"}, fact{"ec2:instancebandwidthweighting", "default"},
-		fact{"ec2:tenancy", "default"}, fact{"ec2:rootdevicetype", "ebs"}, fact{"ec2:metadatahttptokens", tokens},
-		fact{"ec2:metadatahttpendpoint", endpoint}, fact{"ec2:metadatahttpputresponsehoplimit", strconv.Itoa(int(i.Metadata.HopLimit))})
+	r, _ := owned(v, id, []fact{
+		{"ec2:instancetype", i.Type}, {"ec2:availabilityzone", i.Zone}, {"ec2:instancemarkettype", "on-demand"},
+		{"ec2:instancebandwidthweighting", "default"}, {"ec2:tenancy", "default"}, {"ec2:rootdevicetype", "ebs"},
+		{"ec2:instanceautorecovery", either(i.StaysDown, "disabled", "default")},
+		{"ec2:ebsoptimized", strconv.FormatBool(fsm.EBSOptimized.Has(v, i.ID))},
+		{"ec2:metadatahttptokens", either(i.Metadata.TokensRequired, "required", "optional")},
+		{"ec2:metadatahttpendpoint", either(i.Metadata.Disabled, "disabled", "enabled")},
+		{"ec2:instancemetadatatags", either(i.Metadata.Tags, "enabled", "disabled")},
+		{"ec2:metadatahttpputresponsehoplimit", strconv.Itoa(int(i.Metadata.HopLimit))},
+	}...)
 	if p, ok := fsm.InstanceProfileByID(v, owner, i.Profile); ok {
 		r.facts = append(r.facts, fact{"ec2:instanceprofile", p.ARN()})
 	}
@@ -71,12 +50,19 @@ func findInstance(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	return r, true
 }
 
+func either(condition bool, yes, no string) string {
+	if condition {
+		return yes
+	}
+	return no
+}
+
 func findVolume(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	x, ok := fsm.Volumes.Get(v, fsm.VolumeID(id))
 	if !ok || x.Account != owner || x.Builder != "" {
 		return record{}, false
 	}
-	return owned(v, id, append(volumeFacts(x, false), fact{"ec2:volumeid", id}, fact{"ec2:availabilityzone", x.Zone})...)
+	return owned(v, id, append(volumeFacts(x, len(x.Key) > 0), fact{"ec2:availabilityzone", x.Zone})...)
 }
 
 // volumeFacts returns the condition keys of a volume, whether it exists or is to be made.
@@ -99,6 +85,7 @@ func volumeFacts(x fsm.Volume, encrypted bool) []fact {
 
 // Prefixes of ARNs in facts. inPlace puts the region and the account of the caller into them.
 const (
+	regionMark     = "${Region}"
 	snapshotPrefix = "arn:aws:ec2:${Region}::snapshot/"
 	ownPrefix      = "arn:aws:ec2:${Region}:${Account}:"
 )
@@ -108,14 +95,21 @@ func findSnapshot(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	if !ok || !x.UsableBy(v, owner) {
 		return record{}, false
 	}
-	r := record{tags: fsm.TagsBy(v, owner, id), facts: []fact{
-		{"ec2:snapshotid", id}, {"ec2:owner", string(x.Account)}, {"ec2:encrypted", "false"}, {"ec2:volumesize", strconv.FormatInt(x.Size, 10)},
+	return record{tags: fsm.TagsBy(v, owner, id), facts: snapshotFacts(x, owner)}, true
+}
+
+// snapshotFacts returns the condition keys of a snapshot. Other accounts than its owner do not learn its volume.
+func snapshotFacts(x fsm.Snapshot, viewer fsm.AccountID) []fact {
+	owner := cmp.Or(x.Account, x.RecycledBy)
+	out := []fact{
+		{"ec2:owner", string(owner)}, {"ec2:encrypted", strconv.FormatBool(len(x.Key) > 0)},
+		{"ec2:volumesize", strconv.FormatInt(x.Size, 10)},
 		{"ec2:snapshottime", time.UnixMilli(x.Started).UTC().Format(time.RFC3339)},
-	}}
-	if x.Volume != "" && x.Account == owner {
-		r.facts = append(r.facts, fact{"ec2:parentvolume", ownPrefix + "volume/" + string(x.Volume)})
 	}
-	return r, true
+	if x.Volume != "" && owner == viewer {
+		out = append(out, fact{"ec2:parentvolume", ownPrefix + "volume/" + string(x.Volume)})
+	}
+	return out
 }
 
 // findImage finds an image that the account may launch.
@@ -124,10 +118,14 @@ func findImage(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	if !ok || !x.LaunchableBy(owner) {
 		return record{}, false
 	}
-	return record{tags: fsm.TagsBy(v, owner, id), facts: []fact{
-		{"ec2:imageid", id}, {"ec2:imagetype", "machine"}, {"ec2:owner", string(x.Account)}, {"ec2:public", strconv.FormatBool(x.Public)},
-		{"ec2:rootdevicetype", "ebs"},
-	}}, true
+	return record{tags: fsm.TagsBy(v, owner, id), facts: imageFacts(x.Account, x.Public)}, true
+}
+
+func imageFacts(owner fsm.AccountID, public bool) []fact {
+	return []fact{
+		{"ec2:imagetype", "machine"}, {"ec2:rootdevicetype", "ebs"},
+		{"ec2:owner", string(owner)}, {"ec2:public", strconv.FormatBool(public)},
+	}
 }
 
 func findKeyPair(v *fsm.View, owner fsm.AccountID, name string) (record, bool) {
@@ -170,7 +168,7 @@ func findVPC(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	if !ok || x.Account != owner {
 		return record{}, false
 	}
-	return owned(v, id, fact{"ec2:vpcid", id}, fact{"ec2:tenancy", "default"})
+	return owned(v, id, fact{"ec2:tenancy", cmp.Or(x.Tenancy, "default")})
 }
 
 func vpcFact(id fsm.VPCID) fact { return fact{"ec2:vpc", ownPrefix + "vpc/" + string(id)} }
@@ -180,7 +178,7 @@ func findSubnet(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	if !ok || x.Account != owner {
 		return record{}, false
 	}
-	return owned(v, id, fact{"ec2:subnetid", id}, fact{"ec2:availabilityzone", x.Zone}, vpcFact(x.VPC))
+	return owned(v, id, fact{"ec2:availabilityzone", x.Zone}, vpcFact(x.VPC))
 }
 
 func findGroupOfVPC(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
@@ -188,7 +186,7 @@ func findGroupOfVPC(v *fsm.View, owner fsm.AccountID, id string) (record, bool) 
 	if !ok || x.Account != owner {
 		return record{}, false
 	}
-	return owned(v, id, fact{"ec2:securitygroupid", id}, vpcFact(x.VPC))
+	return owned(v, id, vpcFact(x.VPC))
 }
 
 func findInterface(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
@@ -196,7 +194,41 @@ func findInterface(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	if !ok || x.Account != owner {
 		return record{}, false
 	}
-	return owned(v, id, fact{"ec2:networkinterfaceid", id}, fact{"ec2:subnet", ownPrefix + "subnet/" + string(x.Subnet)}, vpcFact(x.VPC))
+	subnet, _ := fsm.Subnets.Get(v, x.Subnet)
+	return owned(v, id, fact{"ec2:availabilityzone", subnet.Zone},
+		fact{"ec2:subnet", ownPrefix + "subnet/" + string(x.Subnet)}, vpcFact(x.VPC))
+}
+
+func findAddress(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
+	for _, x := range fsm.Addresses.By(v, fsm.ByID, id) {
+		if x.Account == owner {
+			return owned(v, id, fact{"ec2:domain", "vpc"}, fact{"ec2:publicipaddress", x.Public})
+		}
+	}
+	return record{}, false
+}
+
+func findEndpoint(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
+	x, ok := fsm.Endpoints.Get(v, fsm.EndpointID(id))
+	if !ok || x.Account != owner {
+		return record{}, false
+	}
+	return owned(v, id, vpcFact(x.VPC), fact{"ec2:vpceservicename", "com.amazonaws." + regionMark + "." + x.Service},
+		fact{"ec2:vpceserviceowner", "amazon"}, fact{"ec2:vpceserviceregion", regionMark})
+}
+
+func findPeering(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
+	r, ok := findTags(v, owner, id)
+	x, _ := fsm.Peerings.Get(v, fsm.PeeringID(id))
+	r.facts = append(r.facts, peeringFacts(x.Requester, x.Accepter)...)
+	return r, ok
+}
+
+func peeringFacts(requester, accepter fsm.PeeringSide) []fact {
+	arn := func(x fsm.PeeringSide) string {
+		return "arn:aws:ec2:" + regionMark + ":" + string(x.Account) + ":vpc/" + string(x.VPC)
+	}
+	return []fact{{"ec2:requestervpc", arn(requester)}, {"ec2:acceptervpc", arn(accepter)}}
 }
 
 func findImport(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
@@ -209,14 +241,11 @@ func findImport(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 
 // inPlace puts the region and the caller's account into a fact's ARN.
 func (n *Needs) inPlace(owner, value string) string {
-	if rest, ok := strings.CutPrefix(value, snapshotPrefix); ok {
-		return n.kind("ec2", "snapshot").arnOf("", rest)
-	}
 	if rest, ok := strings.CutPrefix(value, pointPrefix); ok {
 		return n.kind("s3", "accesspoint").arnOf(owner, rest)
 	}
 	if rest, ok := strings.CutPrefix(value, ownPrefix); ok {
 		return "arn:aws:ec2:" + n.region + ":" + owner + ":" + rest
 	}
-	return value
+	return strings.Replace(value, regionMark, n.region, 1)
 }

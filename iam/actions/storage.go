@@ -1,7 +1,6 @@
 package actions
 
 import (
-	"cmp"
 	"net/url"
 	"slices"
 	"strings"
@@ -15,55 +14,58 @@ import (
 	"hive/fsm"
 )
 
+// createVolume has the condition keys of the volume as it will be, with what its snapshot and the defaults add.
 func createVolume(r *request, in *sdk.CreateVolumeInput) {
-	r.need(r.any("volume"), tagsFor("volume", in.TagSpecifications),
-		key("ec2:availabilityzone", given(in.AvailabilityZone)...),
-		key("ec2:encrypted", given(cmp.Or(in.Encrypted, aws.Bool(false)))...),
-		key("ec2:volumesize", given(in.Size)...),
-		key("ec2:volumetype", cmp.Or(string(in.VolumeType), blockdevice.DefaultType)),
-		key("ec2:volumeiops", given(in.Iops)...),
-		key("ec2:volumethroughput", given(in.Throughput)...),
-		key("ec2:volumeinitializationrate", given(in.VolumeInitializationRate)...),
-		key("ec2:parentsnapshot", r.arnOf("snapshot", in.SnapshotId)...))
+	asked := blockdevice.Volume{Snapshot: r.snapshot(in.SnapshotId), Shape: blockdevice.Shape{
+		Type: string(in.VolumeType), Size: in.Size, IOPS: in.Iops, Throughput: in.Throughput,
+	}}
+	var made fsm.Volume
+	asked.Fill(&made)
+	x := r.any("volume")
+	x.facts = volumeFacts(made, r.encrypts(in.Encrypted, asked.Snapshot))
+	r.need(x, tagsFor("volume", in.TagSpecifications), r.volumeKey(in.KmsKeyId),
+		key("ec2:availabilityzone", given(in.AvailabilityZone, in.AvailabilityZoneId)...),
+		key("ec2:volumeinitializationrate", given(in.VolumeInitializationRate)...))
 	r.needEach("snapshot", given(in.SnapshotId))
 	r.needTagging(in.TagSpecifications)
 }
 
-func createSnapshot(r *request, in *sdk.CreateSnapshotInput) {
-	var zone []fact
+// encrypts tells whether a new volume or a copy of a snapshot will be encrypted.
+func (r *request) encrypts(asked *bool, from fsm.Snapshot) bool {
+	var settings fsm.EBSSettings
 	if r.view != nil {
-		if x, ok := fsm.Volumes.Get(r.view, fsm.VolumeID(aws.ToString(in.VolumeId))); ok && x.Account == r.account() {
-			zone = key("ec2:sourceavailabilityzone", x.Zone)
-		}
+		settings, _ = fsm.EBSSettingsOf.Get(r.view, r.account())
 	}
-	r.need(r.one("volume", in.VolumeId))
-	r.need(r.any("snapshot"), zone, key("ec2:location", cmp.Or(string(in.Location), "regional")),
-		key("ec2:parentvolume", r.arnOf("volume", in.VolumeId)...), tagsFor("snapshot", in.TagSpecifications))
-	r.needTagging(in.TagSpecifications)
+	return aws.ToBool(asked) || settings.Encrypt || len(from.Key) > 0
 }
 
-// createSnapshots needs the permission on each volume of the instance that is not left out.
-func createSnapshots(r *request, in *sdk.CreateSnapshotsInput) {
-	of := valueOf(in.InstanceSpecification)
-	var (
-		zone    []fact
-		volumes []string
-	)
-	if i, ok := r.instance(of.InstanceId); ok {
-		zone = key("ec2:sourceavailabilityzone", i.Zone)
-		for _, x := range fsm.VolumesOf(r.view, i.ID) {
-			if !slices.Contains(of.ExcludeDataVolumeIds, string(x.ID)) {
-				volumes = append(volumes, string(x.ID))
-			}
+// volumeKey returns ec2:KmsKeyId with the key's id and ARN too, so that an alias does not get around a Deny.
+func (r *request) volumeKey(name *string) []fact {
+	if aws.ToString(name) == "" {
+		return nil
+	}
+	arn := r.customerKey(name).arn
+	return key("ec2:kmskeyid", *name, arn, lastOf(arn))
+}
+
+// volume returns a volume of the account.
+func (r *request) volume(id *string) (x fsm.Volume, ok bool) {
+	if r.view != nil {
+		x, ok = fsm.Volumes.Get(r.view, fsm.VolumeID(aws.ToString(id)))
+	}
+	return x, ok && x.Account == r.account()
+}
+
+// detachVolume needs the permission on the volume's instance, also if the request does not name it.
+func detachVolume(r *request, in *sdk.DetachVolumeInput) {
+	r.need(r.one("volume", in.VolumeId))
+	instances := chosen(aws.ToString(in.InstanceId))
+	if x, ok := r.volume(in.VolumeId); ok && instances == nil {
+		for _, a := range x.Attachments() {
+			instances = append(instances, string(a.Instance))
 		}
 	}
-	r.need(r.one("instance", of.InstanceId))
-	r.need(r.any("snapshot"), zone, key("ec2:location", cmp.Or(string(in.Location), "regional")), tagsFor("snapshot", in.TagSpecifications))
-	if len(volumes) == 0 {
-		r.need(r.any("volume"))
-	}
-	r.needEach("volume", volumes)
-	r.needTagging(in.TagSpecifications)
+	r.needEach("instance", instances)
 }
 
 func startSnapshot(r *request, in *ebs.StartSnapshotInput) {
@@ -71,8 +73,12 @@ func startSnapshot(r *request, in *ebs.StartSnapshotInput) {
 	for _, tag := range in.Tags {
 		tags = append(tags, requestTag(aws.ToString(tag.Key), aws.ToString(tag.Value))...)
 	}
-	r.need(r.any("snapshot"), tags, key("ebs:description", given(in.Description)...), key("ebs:volumesize", given(in.VolumeSize)...),
+	keys := slices.Concat(tags, key("ebs:description", given(in.Description)...), key("ebs:volumesize", given(in.VolumeSize)...),
 		key("ebs:parentsnapshot", r.arnOf("snapshot", in.ParentSnapshotId)...))
+	r.need(r.any("snapshot"), keys)
+	if in.ParentSnapshotId != nil { // the new snapshot gives access to its blocks
+		r.need(r.one("snapshot", in.ParentSnapshotId), keys)
+	}
 	if len(tags) > 0 {
 		r.needAction("ec2:CreateTags", r.any("snapshot"), tags, key("ec2:createaction", "StartSnapshot"))
 	}
@@ -80,7 +86,7 @@ func startSnapshot(r *request, in *ebs.StartSnapshotInput) {
 
 // importImage needs that the caller may read the disks: there is no vmimport role that reads them in its place.
 func importImage(r *request, in *sdk.ImportImageInput) {
-	r.need(r.any("image"), tagsFor("image", in.TagSpecifications))
+	r.need(r.any("image"), imageFacts(r.account(), false), tagsFor("image", in.TagSpecifications))
 	r.need(r.any("import-image-task"), tagsFor("import-image-task", in.TagSpecifications))
 	for _, disk := range in.DiskContainers {
 		r.needEach("snapshot", given(disk.SnapshotId))
@@ -92,7 +98,7 @@ func importImage(r *request, in *sdk.ImportImageInput) {
 }
 
 func importSnapshot(r *request, in *sdk.ImportSnapshotInput) {
-	r.need(r.any("snapshot"), tagsFor("snapshot", in.TagSpecifications))
+	r.need(r.any("snapshot"), key("ec2:owner", r.caller.Account), tagsFor("snapshot", in.TagSpecifications))
 	r.need(r.any("import-snapshot-task"), tagsFor("import-snapshot-task", in.TagSpecifications))
 	if disk := in.DiskContainer; disk != nil {
 		r.needDisk(disk.UserBucket, disk.Url)
@@ -106,13 +112,19 @@ func (r *request) needDisk(bucket *types.UserBucket, at *string) {
 	object := r.needs.kind("s3", "object")
 	if where := aws.ToString(at); where != "" {
 		if u, err := url.Parse(where); err == nil && u.Scheme == "s3" {
-			r.needAction("s3:GetObject", object.object(r.env, u.Host, strings.TrimPrefix(u.Path, "/"), ""))
+			r.needRead(object.object(r.env, u.Host, strings.TrimPrefix(u.Path, "/"), ""))
 		}
 		if aws.ToString(valueOf(bucket).S3Bucket) == "" {
 			return
 		}
 	}
-	r.needAction("s3:GetObject", object.object(r.env, aws.ToString(valueOf(bucket).S3Bucket), aws.ToString(valueOf(bucket).S3Key), ""))
+	r.needRead(object.object(r.env, aws.ToString(valueOf(bucket).S3Bucket), aws.ToString(valueOf(bucket).S3Key), ""))
+}
+
+// needRead adds s3:GetObject, with the object's tags.
+func (r *request) needRead(object target) {
+	r.needAction("s3:GetObject", object)
+	r.out[len(r.out)-1].ObjectTags = true
 }
 
 // exportImage needs that the caller may write the file: there is no vmimport role that writes it in its place. The id in the object's

@@ -30,8 +30,7 @@ func (r *request) needAll(ids []string, tags []types.Tag) {
 // byID returns the resource of EC2 that an id names. An id of no type stands for everything, so that only callers who may tag
 // everything learn from the handler that its form is wrong.
 func (r *request) byID(id string) target {
-	prefix := id[:max(0, strings.LastIndexByte(id, '-'))]
-	return r.needs.kinds[r.needs.all.services["ec2"].ids[prefix]].byID(r.env, id)
+	return r.needs.kinds[r.needs.all.services["ec2"].ids[prefixOf(id)]].byID(r.env, id)
 }
 
 func deleteKeyPair(r *request, in *sdk.DeleteKeyPairInput) {

@@ -173,7 +173,11 @@ func (a attributes) facts(dst []fact, e *env) []fact {
 			continue
 		}
 		if x.name == "Attribute" { // an enum that names one
-			dst = append(dst, fact{"ec2:attribute", v.String()})
+			name := v.String()
+			dst = append(dst, key("ec2:attribute", name, strings.ToUpper(name[:1])+name[1:])...) // and its member's name
+			if value, ok := first(e.in.FieldByName("Value"), nil, false); ok {
+				dst = append(dst, fact{"ec2:attribute/" + strings.ToLower(name), value})
+			}
 			continue
 		}
 		dst = append(dst, fact{"ec2:attribute", x.name})

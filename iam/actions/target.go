@@ -242,6 +242,7 @@ func only(r record, ok bool) record {
 	if !ok {
 		return record{}
 	}
+	r.found = true
 	return r
 }
 
@@ -256,10 +257,12 @@ func (k *kind) exactly(e *env, arn string) target {
 
 // record has what conditions see of a resource in the state.
 type record struct {
+	found      bool
 	path, name string // of IAM's entities, and the name of a key pair
 	tags       []fsm.Tag
 	boundary   string // ARN of an IAM entity's permissions boundary
 	facts      []fact
+	lists      []fact // of multivalued condition keys
 }
 
 // fact is a condition key, in lower case, and its value.

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +22,7 @@ func (c *condition) holds(e *evaluation, denies bool) bool {
 	}
 	n := v.count()
 	switch {
-	case n == 1 && v.at(0) == principal.Undecided:
+	case slices.Contains(v.list, principal.Undecided):
 		return denies
 	case n == 0 && c.ifExists:
 		return true

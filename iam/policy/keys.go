@@ -48,6 +48,8 @@ const (
 	fromInstanceIP
 	fromDelivery
 	fromEndpoint
+	fromEndpointAccount
+	fromKMSCaller
 	fromReferer
 	fromTLS
 	fromSigningPlace
@@ -69,6 +71,8 @@ var computed = map[string]source{
 	"aws:sourcevpc":                 fromSourceVPC,
 	"aws:sourcevpcarn":              fromSourceVPCARN,
 	"aws:sourcevpce":                fromEndpoint,
+	"aws:vpceaccount":               fromEndpointAccount,
+	"kms:calleraccount":             fromKMSCaller,
 	"aws:useragent":                 fromUserAgent,
 	"aws:username":                  fromUserName,
 	"aws:userid":                    fromUserID,
@@ -80,7 +84,7 @@ var computed = map[string]source{
 	"aws:principalservicename":      fromService,
 	"aws:principalservicenameslist": fromService,
 	"aws:principalisawsservice":     fromIsService,
-	"aws:viaawsservice":             fromFalse, // no service of Hive calls another one for a caller
+	"aws:viaawsservice":             fromFalse, // a service that calls another one overrides it
 	"aws:multifactorauthpresent":    fromMFA,
 	"aws:multifactorauthage":        fromMFAAge,
 	"aws:tokenissuetime":            fromIssued,
@@ -107,14 +111,14 @@ var computed = map[string]source{
 // contextKeys are the keys that the authorizer or a service sets, because they depend on the request's input or the resource's
 // state. Source: "Actions, resources, and condition keys" of each service.
 var contextKeys = strings.Fields(`
-aws:TagKeys
+aws:TagKeys aws:CalledVia aws:CalledViaFirst aws:CalledViaLast aws:SourceArn aws:SourceAccount
 
 iam:AssociatedResourceArn iam:AWSServiceName iam:DelegationDuration iam:DelegationRequestOwner
 iam:NotificationChannel iam:OrganizationsPolicyId iam:PassedToService iam:PermissionsBoundary iam:PolicyARN
 iam:ServiceSpecificCredentialAgeDays iam:ServiceSpecificCredentialServiceName iam:TemplateArn
 
 sts:DurationSeconds sts:ExternalId sts:IdentityTokenAudience sts:RoleSessionName sts:SigningAlgorithm
-sts:SourceIdentity sts:TaskPolicyArn sts:TransitiveTagKeys
+sts:RoleAuthorizedByIdp sts:SourceIdentity sts:TaskPolicyArn sts:TransitiveTagKeys
 
 s3:prefix s3:delimiter s3:max-keys s3:VersionId s3:LocationConstraint s3:if-match s3:if-none-match
 s3:ObjectCreationOperation s3:RequestObjectTagKeys s3:InventoryAccessibleOptionalFields s3:object-lock-legal-hold
@@ -122,7 +126,7 @@ s3:object-lock-mode s3:object-lock-retain-until-date s3:x-amz-acl s3:x-amz-bucke
 s3:x-amz-grant-full-control s3:x-amz-grant-read s3:x-amz-grant-read-acp s3:x-amz-grant-write s3:x-amz-grant-write-acp
 s3:x-amz-metadata-directive s3:x-amz-object-ownership s3:x-amz-server-side-encryption
 s3:x-amz-server-side-encryption-aws-kms-key-id s3:x-amz-server-side-encryption-customer-algorithm
-s3:x-amz-storage-class s3:x-amz-website-redirect-location
+s3:x-amz-object-annotation-directive s3:x-amz-storage-class s3:x-amz-website-redirect-location
 s3:ExistingJobOperation s3:ExistingJobPriority s3:JobSuspendedCause s3:RequestJobOperation s3:RequestJobPriority
 s3:AccessPointNetworkOrigin s3:DataAccessPointAccount s3:DataAccessPointArn
 
@@ -134,16 +138,29 @@ ec2:IsLaunchTemplateResource ec2:KeyPairName ec2:KeyPairType ec2:LaunchTemplate 
 ec2:NetworkInterfaceID ec2:NewInstanceProfile ec2:osuser ec2:Owner ec2:ParentSnapshot ec2:ParentVolume ec2:Permission ec2:PlacementGroupStrategy
 ec2:Public ec2:RootDeviceType ec2:SecurityGroupID ec2:SnapshotID ec2:SnapshotTime ec2:SourceAvailabilityZone ec2:Subnet ec2:SubnetID ec2:Tenancy
 ec2:VolumeID ec2:VolumeInitializationRate ec2:VolumeIops ec2:VolumeSize ec2:VolumeThroughput ec2:VolumeType ec2:Vpc ec2:VpcID
+ec2:AccepterVpc ec2:AllocationId ec2:DhcpOptionsID ec2:EndDate ec2:EndDateType ec2:EphemeralStorage ec2:InstanceCount
+ec2:InstanceMatchCriteria ec2:InstancePlatform ec2:InternetGatewayID ec2:KmsKeyId ec2:NetworkAclID ec2:PlacementGroup
+ec2:PlacementGroupName ec2:PublicIpAddress ec2:RequesterVpc ec2:RouteTableID ec2:SnapshotCoolOffPeriod
+ec2:SnapshotLockDuration ec2:VpcPeeringConnectionID ec2:VpceServiceName ec2:VpceServiceOwner ec2:VpceServiceRegion
 
 ebs:Description ebs:ParentSnapshot ebs:VolumeSize
 
-ssm:Overwrite ssm:Recursive
+ssm:Overwrite ssm:Policies ssm:Recursive
+
+kms:BypassPolicyLockoutSafetyCheck kms:CustomerMasterKeySpec kms:CustomerMasterKeyUsage kms:EncryptionAlgorithm
+kms:EncryptionContextKeys kms:KeyOrigin kms:KeySpec kms:KeyUsage kms:MultiRegion kms:ReEncryptOnSameKey
+kms:RequestAlias kms:ResourceAliases kms:RotationPeriodInDays kms:ScheduleKeyDeletionPendingWindowInDays
+kms:TrailingDaysWithoutKeyUsage kms:ViaService
+
+route53:ChangeResourceRecordSetsActions route53:ChangeResourceRecordSetsNormalizedRecordNames
+route53:ChangeResourceRecordSetsRecordTypes route53:VPCs
 
 rbin:Attribute/ResourceType rbin:Request/ResourceType
 
 cloudwatch:namespace cloudwatch:AlarmActions
 
 autoscaling:MaxSize autoscaling:MinSize autoscaling:TargetGroupARNs autoscaling:TrafficSourceIdentifiers autoscaling:VPCZoneIdentifiers
+autoscaling:ForceDelete autoscaling:ImageId autoscaling:InstanceTypes autoscaling:LaunchTemplateVersionSpecified
 
 elasticloadbalancing:CreateAction elasticloadbalancing:ListenerProtocol elasticloadbalancing:Scheme elasticloadbalancing:SecurityGroup
 elasticloadbalancing:Subnet`)
@@ -151,47 +168,42 @@ elasticloadbalancing:Subnet`)
 // absentKeys are the keys of features that Hive lacks, such as organizations. On AWS they are absent too from requests that do not use the
 // feature. When Hive gets a feature, its keys move to contextKeys.
 var absentKeys = strings.Fields(`
-aws:CalledVia aws:CalledViaFirst aws:CalledViaLast aws:ChatbotSourceArn aws:AssumedRoot
-aws:PrincipalOrgID aws:PrincipalOrgMasterAccountId aws:PrincipalOrgPaths aws:ResourceOrgID aws:ResourceOrgPaths aws:SourceOrgID aws:SourceOrgPaths
-aws:SourceArn aws:SourceAccount
-aws:VpceAccount aws:VpceOrgID aws:VpceOrgPaths
+aws:ChatbotSourceArn aws:AssumedRoot aws:PrincipalOrgID aws:PrincipalOrgMasterAccountId aws:PrincipalOrgPaths
+aws:ResourceOrgID aws:ResourceOrgPaths aws:SourceOrgID aws:SourceOrgPaths aws:VpceOrgID aws:VpceOrgPaths
 
-iam:FIDO-certification iam:FIDO-FIPS-140-2-certification
-iam:FIDO-FIPS-140-3-certification iam:RegisterSecurityKey
+iam:FIDO-certification iam:FIDO-FIPS-140-2-certification iam:FIDO-FIPS-140-3-certification iam:RegisterSecurityKey
+iam:RoleTemplateARN
 
 sts:AWSServiceName sts:RequestContextProviders
 
-s3:AccessGrantsInstanceArn
-s3:isReplicationPauseRequest s3:destinationRegion s3:AccessGrantScope s3:AccessGrantsLocationScope
+s3:AccessGrantsInstanceArn s3:isReplicationPauseRequest s3:destinationRegion s3:AccessGrantScope
+s3:AccessGrantsLocationScope s3:object-lock-event-hold s3:object-lock-event-hold-duration-days
 
-ec2:OutpostArn ec2:SourceOutpostArn ec2:ElasticGpuType ec2:HostRecovery ec2:AutoPlacement
-ec2:CapacityReservationFleet ec2:ReservedInstancesOfferingType ec2:VpceServiceName ec2:VpceServiceOwner
-ec2:VpceServicePrivateDnsName ec2:AccepterVpc ec2:RequesterVpc ec2:VpcPeeringConnectionID ec2:KmsKeyId
-ec2:PlacementGroup ec2:PlacementGroupName ec2:ProductCode ec2:Ipv4IpamPoolId ec2:Ipv6IpamPoolId
-ec2:ManagedResourceOperator ec2:AllocationId ec2:AuthenticationType ec2:ClientRootCertificateChainArn
-ec2:CloudwatchLogGroupArn ec2:CloudwatchLogStreamArn ec2:CommitmentDuration ec2:CpuOptionsAmdSevSnp ec2:CreateDate
-ec2:DPDTimeoutSeconds ec2:DestinationCapacityReservationId ec2:DhcpOptionsID ec2:DirectoryArn ec2:EndDate ec2:EndDateType
-ec2:EphemeralStorage ec2:FisActionId ec2:FisTargetArns ec2:GatewayType ec2:IKEVersions ec2:InsideTunnelCidr
-ec2:InsideTunnelIpv6Cidr ec2:InstanceCount ec2:InstanceMatchCriteria ec2:InstancePlatform ec2:InternetGatewayID
-ec2:InterruptibleCapacityReservationId ec2:InterruptionType ec2:IpamPrefixListResolverTargetId ec2:IsInterruptible
-ec2:NetworkAclID ec2:Phase1DHGroup ec2:Phase1EncryptionAlgorithms
-ec2:Phase1IntegrityAlgorithms ec2:Phase1LifetimeSeconds ec2:Phase2DHGroup ec2:Phase2EncryptionAlgorithms
-ec2:Phase2IntegrityAlgorithms ec2:Phase2LifetimeSeconds ec2:PresharedKeys ec2:PublicIpAddress ec2:Quantity
-ec2:RekeyFuzzPercentage ec2:RekeyMarginTimeSeconds ec2:ReplayWindowSizePackets ec2:RouteTableID ec2:RoutingType
-ec2:SamlProviderArn ec2:ServerCertificateArn ec2:SnapshotCoolOffPeriod ec2:SnapshotLockDuration
-ec2:SourceCapacityReservationId ec2:TargetInstanceCount ec2:VpceMultiRegion ec2:VpcePrivateDnsPreference
-ec2:VpcePrivateDnsSpecifiedDomains ec2:VpceServiceRegion ec2:VpceSupportedRegion ec2:transitGatewayAttachmentId
+ec2:OutpostArn ec2:SourceOutpostArn ec2:ElasticGpuType ec2:HostRecovery ec2:AutoPlacement ec2:CapacityReservationFleet
+ec2:ReservedInstancesOfferingType ec2:VpceServicePrivateDnsName ec2:ProductCode ec2:Ipv4IpamPoolId ec2:Ipv6IpamPoolId
+ec2:ManagedResourceOperator ec2:AuthenticationType ec2:ClientRootCertificateChainArn ec2:CloudwatchLogGroupArn
+ec2:CloudwatchLogStreamArn ec2:CommitmentDuration ec2:CpuOptionsAmdSevSnp ec2:CreateDate ec2:DPDTimeoutSeconds
+ec2:DestinationCapacityReservationId ec2:DirectoryArn ec2:FisActionId ec2:FisTargetArns ec2:GatewayType
+ec2:IKEVersions ec2:InsideTunnelCidr ec2:InsideTunnelIpv6Cidr ec2:InterruptibleCapacityReservationId
+ec2:InterruptionType ec2:IpamPrefixListResolverTargetId ec2:IsInterruptible ec2:Phase1DHGroup
+ec2:Phase1EncryptionAlgorithms ec2:Phase1IntegrityAlgorithms ec2:Phase1LifetimeSeconds ec2:Phase2DHGroup
+ec2:Phase2EncryptionAlgorithms ec2:Phase2IntegrityAlgorithms ec2:Phase2LifetimeSeconds ec2:PresharedKeys ec2:Quantity
+ec2:RekeyFuzzPercentage ec2:RekeyMarginTimeSeconds ec2:ReplayWindowSizePackets ec2:RoutingType ec2:SamlProviderArn
+ec2:ServerCertificateArn ec2:SourceCapacityReservationId ec2:TargetInstanceCount ec2:VpceMultiRegion
+ec2:VpcePrivateDnsPreference ec2:VpcePrivateDnsSpecifiedDomains ec2:VpceSupportedRegion ec2:transitGatewayAttachmentId
 ec2:transitGatewayConnectPeerId ec2:transitGatewayId ec2:transitGatewayMeteringPolicyId
 ec2:transitGatewayMulticastDomainId ec2:transitGatewayPolicyTableId ec2:transitGatewayRouteTableAnnouncementId
-ec2:transitGatewayRouteTableId
+ec2:transitGatewayRouteTableId ec2:BootModeOverride
 
-ssm:AccessRequestId ssm:AutoApprove ssm:DocumentCategories ssm:DocumentType ssm:InventoryTypeName ssm:Policies
+ssm:AccessRequestId ssm:AutoApprove ssm:DocumentCategories ssm:DocumentType ssm:InventoryTypeName
 ssm:SessionDocumentAccessCheck ssm:SourceInstanceARN ssm:SyncType
 
-autoscaling:CapacityReservationIds autoscaling:CapacityReservationResourceGroupArns autoscaling:ImageId autoscaling:InstanceType
+autoscaling:CapacityReservationIds autoscaling:CapacityReservationResourceGroupArns autoscaling:InstanceType
 autoscaling:LaunchConfigurationName autoscaling:LoadBalancerNames autoscaling:SpotPrice
 
-elasticloadbalancing:SecurityPolicy`)
+elasticloadbalancing:SecurityPolicy
+
+cloudwatch:HasAccessGrant`)
 
 // assertionKeys are the keys from a SAML assertion. Trust policies can use all of them; the session keeps only a few.
 var assertionKeys = strings.Fields(`
@@ -207,13 +219,14 @@ saml:primaryGroupSID`)
 var tagKeys = []string{
 	"aws:principaltag/", "aws:requesttag/", "aws:resourcetag/", "ec2:resourcetag/", "iam:resourcetag/", "ec2:attribute/",
 	objectTag, "s3:requestobjecttag/", "s3:buckettag/", "sts:requestcontext/", "ssm:resourcetag/", "autoscaling:resourcetag/",
-	"elasticloadbalancing:resourcetag/",
+	"elasticloadbalancing:resourcetag/", "s3:accesspointtag/", "kms:encryptioncontext:",
 }
 
 // objectTag is the prefix of the keys of an object's tags.
 const objectTag = "s3:existingobjecttag/"
 
-// ownVendors are the prefixes of Hive's services. Unknown keys with these prefixes are refused.
+// ownVendors are the prefixes for which unknown keys are refused. A released service cannot be added, because stored
+// policies with such keys would no longer parse.
 var ownVendors = []string{"aws", "iam", "sts", "s3", "ec2", "ebs", "tag", "cloudtrail", "route53", "saml", "ssm", "cloudwatch"}
 
 // maxKeys limits the number of known keys that a request can have. Their positions must fit into a byte.
@@ -277,15 +290,4 @@ func newKey(text string) (key, bool) {
 func foreignVendor(vendor string) bool {
 	return !slices.Contains(ownVendors, vendor) && vendor != "" &&
 		!strings.ContainsFunc(vendor, func(r rune) bool { return !alphanumeric(r) && r != '-' })
-}
-
-// RequestKeys returns the keys that services must set in Request.Context so that policies work, in lower case and sorted. It leaves
-// out the keys of tags and identity providers.
-func RequestKeys() []string {
-	out := make([]string, len(contextKeys))
-	for i, name := range contextKeys {
-		out[i] = strings.ToLower(name)
-	}
-	slices.Sort(out)
-	return out
 }

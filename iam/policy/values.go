@@ -71,14 +71,15 @@ func (e *evaluation) byForm(k *key) values {
 	if k.global != "" && strings.HasPrefix(e.action, k.name[:4]) {
 		return values{list: e.Context[k.global]}
 	}
+	var claims []string
 	if k.source == fromClaims && e.Caller.Session != nil {
 		for _, claim := range e.Caller.Session.Claims {
 			if claim.Key == k.name {
-				return values{one: claim.Value, has: true}
+				claims = append(claims, claim.Value)
 			}
 		}
 	}
-	return values{}
+	return values{list: claims}
 }
 
 // lookup returns the values of a known key.
@@ -125,6 +126,16 @@ func (e *evaluation) compute(from source) string {
 		return "false"
 	case fromEndpoint:
 		return c.Endpoint
+	case fromEndpointAccount:
+		if c.Endpoint == "" {
+			return ""
+		}
+		return principal.AccountOf(c.VPC)
+	case fromKMSCaller:
+		if !strings.HasPrefix(e.action, "kms:") {
+			return ""
+		}
+		return c.Account
 	case fromReferer:
 		return c.Referer
 	case fromRetention:

@@ -9,6 +9,7 @@ type AccessPoint struct {
 	VPC     string // id of the only VPC that requests may come from; "" for any origin
 	Bucket  string
 	Owner   string // the bucket's account
+	Tags    []Tag
 	// What its public access block says about access control lists.
 	BlocksACLs, IgnoresACLs bool
 }

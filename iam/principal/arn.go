@@ -23,3 +23,8 @@ func AccountOf(arn string) string {
 	}
 	return parts[4]
 }
+
+// RootOf returns the root user of an account.
+func RootOf(account, region string) *Caller {
+	return &Caller{Account: account, ARN: RootARN(account), UserID: account, Root: true, Region: region}
+}

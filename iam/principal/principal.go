@@ -34,6 +34,8 @@ type Caller struct {
 	// Replica is set if the request makes or changes a copy of an object, for the replication of another bucket. It then needs other
 	// permissions, such as s3:ReplicateObject.
 	Replica *Replica
+	// Delivery is set if a service writes a log or a report into a bucket. The caller is then the bucket's owner.
+	Delivery *Service
 }
 
 // Replica describes the original of a copy.

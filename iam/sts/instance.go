@@ -121,8 +121,12 @@ func (s *Service) forInstance(ctx context.Context, role *fsm.Role, session princ
 	ask := &assumption{
 		action: access.ActionAssumeRole, arn: role.ARN(), service: serviceEC2, seconds: int32(instanceLife / time.Second), session: session,
 	}
+	account := string(role.Account)
+	ask.keys = principal.Service{
+		SourceARN: "arn:aws:ec2:" + s.cfg.Region + ":" + account + ":instance/" + session.Instance, SourceAccount: account,
+	}.Keys()
 	out := InstanceCredentials{Role: role.ID, Updated: s.cfg.Clock().UTC().Truncate(time.Second)}
-	current, err := s.assume(ctx, &principal.Caller{Anonymous: true}, ask)
+	current, err := s.assume(ctx, &principal.Caller{Anonymous: true, Secure: true, Region: s.cfg.Region}, ask)
 	if denial := (*protocol.Error)(nil); errors.As(err, &denial) && denial.Code == access.CodeDenied {
 		out.Refused = "EC2 cannot assume the role " + role.Name + ": its trust policy must allow sts:AssumeRole to the service " + serviceEC2 + "."
 		return out, nil

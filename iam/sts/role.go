@@ -109,7 +109,7 @@ type assumption struct {
 	asked      bool // the request has a duration
 	session    principal.Session
 	shown      time.Time           // when the request proved an MFA code; zero if it has none
-	keys       map[string][]string // condition keys of the identity token or SAML assertion
+	keys       map[string][]string // condition keys of the identity token, the SAML assertion or the service
 	provider   string              // ARN of the identity provider; "" if the caller signs the request
 	service    string              // "ec2.amazonaws.com" if the cluster assumes the role for an instance
 }

@@ -241,6 +241,9 @@ func (id *samlIdentity) into(ask *assumption, c *principal.Caller) error {
 			ask.keys[key] = id.said.Attributes[name]
 		}
 	}
+	if sid, ok := id.said.Attributes[samlGroupSID]; ok {
+		ask.keys["saml:primarygroupsid"] = sid
+	}
 	if source := id.said.Attributes[samlSource]; len(source) > 0 {
 		if _, err := sessionName(&source[0], "sourceIdentity", maxSessionName); err != nil || len(source) > 1 {
 			return invalidIdentity("The attribute %s is malformed.", samlSource)

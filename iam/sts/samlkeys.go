@@ -21,12 +21,12 @@ var samlKeys = map[string]string{
 	"urn:oid:1.3.6.1.4.1.5923.1.2.1.6":  "saml:eduorgwhitepagesuri",
 	"urn:oid:2.5.4.3":                   "saml:cn",
 
-	"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/name":              "saml:name",
-	"http://schemas.xmlsoap.org/claims/CommonName":                            "saml:commonname",
-	"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/givenname":         "saml:givenname",
-	"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/surname":           "saml:surname",
-	"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/emailaddress":      "saml:mail",
-	"http://schemas.microsoft.com/ws/2008/06/identity/claims/primarygroupsid": "saml:uid",
+	"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/name":         "saml:name",
+	"http://schemas.xmlsoap.org/claims/CommonName":                       "saml:commonname",
+	"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/givenname":    "saml:givenname",
+	"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/surname":      "saml:surname",
+	"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/emailaddress": "saml:mail",
+	samlGroupSID: "saml:uid",
 
 	"2.5.4.3":                    "saml:commonname",
 	"2.5.4.4":                    "saml:surname",
@@ -36,3 +36,6 @@ var samlKeys = map[string]string{
 	"0.9.2342.19200300100.1.3":   "saml:mail",
 	"0.9.2342.19200300.100.1.45": "saml:organizationstatus",
 }
+
+// samlGroupSID has two keys: saml:uid by the IAM user guide, saml:primaryGroupSID by the authorization reference.
+const samlGroupSID = "http://schemas.microsoft.com/ws/2008/06/identity/claims/primarygroupsid"

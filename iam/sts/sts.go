@@ -29,6 +29,7 @@ import (
 
 // Config holds the dependencies of a Service.
 type Config struct {
+	Region     string
 	Group      access.Group
 	Sealer     access.Sealer
 	Authorizer *access.Authorizer

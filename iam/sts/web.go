@@ -200,6 +200,7 @@ func (s *Service) checkTimes(claims *jwt.Claims) error {
 const (
 	claimTags   = "https://aws.amazon.com/tags"
 	claimSource = "https://aws.amazon.com/source_identity"
+	claimRoles  = "https://aws.amazon.com/roles"
 )
 
 // provedClaims are the claims that identify the token's issuer, subject and audience.
@@ -212,7 +213,13 @@ func (id *webIdentity) into(ask *assumption, c *principal.Caller) error {
 	if err := id.tags(ask, c); err != nil {
 		return err
 	}
-	ask.keys = map[string][]string{"aws:federatedprovider": {ask.provider}}
+	listed, err := id.listsRole(ask.arn)
+	if err != nil {
+		return err
+	}
+	ask.keys = map[string][]string{
+		"aws:federatedprovider": {ask.provider}, "sts:roleauthorizedbyidp": {strconv.FormatBool(listed)},
+	}
 	prefix := strings.ToLower(id.provider.URL) + ":"
 	if !strings.Contains(prefix, ".") {
 		return nil // the prefix of such a provider's condition keys could be that of other keys
@@ -236,6 +243,20 @@ func (id *webIdentity) into(ask *assumption, c *principal.Caller) error {
 		}
 	}
 	return nil
+}
+
+// listsRole tells whether the token names the role in its roles claim. A token with that claim is valid for no other.
+func (id *webIdentity) listsRole(arn string) (bool, error) {
+	raw, ok := id.claims[claimRoles]
+	if !ok || string(raw) == "null" {
+		return false, nil
+	}
+	for role := range strings.SplitSeq(strings.Join(claimValues(raw), ";"), ";") {
+		if strings.TrimSpace(role) == arn {
+			return true, nil
+		}
+	}
+	return false, invalidIdentity("The claim %s does not list the role.", claimRoles)
 }
 
 // tags reads the session tags and the source identity from the claims.

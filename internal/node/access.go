@@ -9,6 +9,7 @@ import (
 	"hive/fsm"
 	"hive/iam"
 	"hive/iam/access"
+	"hive/iam/actions"
 	"hive/iam/sts"
 	"hive/iam/trail"
 	"hive/internal/metrics"
@@ -23,6 +24,7 @@ type identity struct {
 	keys       *access.Keys
 	authorizer *access.Authorizer
 	uses       *access.Uses
+	needs      *actions.Needs
 }
 
 // everywhere is the control group for services that change keys and policies. A change returns only once it applies
@@ -53,12 +55,15 @@ func (n *Node) newIdentity() *identity {
 		users: iam.New(iam.Config{
 			Group: everywhere{hopeful{n.control}}, Sealer: n.box, Issuer: n.issuer, Services: n.descriptions(), Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		}),
+		needs:      actions.New(n.cfg.Region, n.control.View),
 		keys:       access.NewKeys(leased{n.control}, n.box, n.clock.Now),
 		authorizer: access.NewAuthorizer(leased{n.control}, n.box, n.clock.Now),
 		uses:       access.NewUses(access.UsesConfig{Group: n.control, Region: n.cfg.Region, Clock: n.clock.Now, Log: n.log}),
 	}
+	a.needs.AdmitsFlowLogs = n.admitsFlowLogs
 	a.tokens = sts.New(sts.Config{
-		Group: n.control, Sealer: n.box, Authorizer: a.authorizer, MFA: a.users.VerifyMFA, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+		Region: n.cfg.Region,
+		Group:  n.control, Sealer: n.box, Authorizer: a.authorizer, MFA: a.users.VerifyMFA, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 	})
 	return a
 }

@@ -11,7 +11,6 @@ import (
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hive/awsd/protocol"
-	"hive/fsm"
 	"hive/iam/access"
 	"hive/iam/principal"
 	"hive/s3"
@@ -32,32 +31,34 @@ func (n *Node) accessLogs() *accesslog.Writer {
 func (n *Node) deliverAccessLog(ctx context.Context, b accesslog.Batch) error {
 	ctx, cancel := context.WithTimeout(ctx, deliverTime)
 	defer cancel()
-	may, err := n.who.authorizer.ServiceMay(access.OnBehalf{
+	ask := access.OnBehalf{
 		Service: logDelivery, Action: "s3:PutObject", Resource: "arn:aws:s3:::" + string(b.Target) + "/" + b.Key,
 		Source: "arn:aws:s3:::" + string(b.Source), Account: b.Owner,
-	})
+	}
+	may, err := n.who.authorizer.ServiceMay(ask)
 	if err != nil {
 		return err
 	}
 	if !may {
 		return accesslog.ErrRefused
 	}
-	err = n.putAsOwner(ctx, b.Owner, string(b.Target), b.Key, "text/plain", b.Text, b.Grants)
+	err = n.putAsOwner(ctx, ask.Principal(), string(b.Target), b.Key, "text/plain", b.Text, b.Grants)
 	var refused *protocol.Error
 	if b.Grants != (accesslog.Grants{}) && errors.As(err, &refused) && refused.Status < http.StatusInternalServerError {
 		// The bucket has stopped to allow these grants since they were configured. The log matters more than its readers.
-		return n.putAsOwner(ctx, b.Owner, string(b.Target), b.Key, "text/plain", b.Text, accesslog.Grants{})
+		return n.putAsOwner(ctx, ask.Principal(), string(b.Target), b.Key, "text/plain", b.Text, accesslog.Grants{})
 	}
 	return err
 }
 
-// putAsOwner writes an object into a bucket of an account with the permissions of its root user.
-func (n *Node) putAsOwner(ctx context.Context, owner fsm.AccountID, bucket, key, kind string, text []byte, grants accesslog.Grants) error {
-	objects, account := n.objects.Load(), string(owner)
+// putAsOwner stores an object that a service is authorized to deliver. It belongs to the bucket's owner.
+func (n *Node) putAsOwner(ctx context.Context, by *principal.Service, bucket, key, kind string, text []byte, grants accesslog.Grants) error {
+	objects, account := n.objects.Load(), by.SourceAccount
 	if objects == nil {
 		return errors.New("this node does not serve S3 yet")
 	}
-	root := &principal.Caller{Account: account, ARN: principal.RootARN(account), UserID: account, Root: true, Region: n.cfg.Region}
+	root := principal.RootOf(account, n.cfg.Region)
+	root.Delivery = by
 	in := &awss3.PutObjectInput{
 		Bucket: &bucket, Key: &key, Body: bytes.NewReader(text), ContentLength: aws.Int64(int64(len(text))), ContentType: &kind, ExpectedBucketOwner: &account,
 	}

@@ -56,13 +56,28 @@ func (x scalingCompute) service(account fsm.AccountID) (*ec2.Service, *principal
 	return compute, &principal.Caller{Account: id, ARN: principal.RootARN(id), UserID: id, Root: true, Region: x.n.cfg.Region}, nil
 }
 
+// caller returns the session with which a group launches and starts instances.
+func (x scalingCompute) caller(ctx context.Context, by autoscaling.Launcher) (*principal.Caller, error) {
+	if by.Role == "" {
+		return principal.RootOf(string(by.Account), x.n.cfg.Region), nil
+	}
+	service := principal.Service{Name: principal.ScalingService, SourceARN: by.Group, SourceAccount: string(by.Account)}
+	return x.n.assumeLinkedRole(ctx, service, by.Role, "AutoScaling")
+}
+
 // Launch runs instances with further tags.
-func (x scalingCompute) Launch(ctx context.Context, account fsm.AccountID, in *awsec2.RunInstancesInput, tags []fsm.Tag) ([]fsm.InstanceID, error) {
-	compute, root, err := x.service(account)
+func (x scalingCompute) Launch(
+	ctx context.Context, by autoscaling.Launcher, in *awsec2.RunInstancesInput, tags []fsm.Tag,
+) ([]fsm.InstanceID, error) {
+	c, err := x.caller(ctx, by)
 	if err != nil {
 		return nil, err
 	}
-	out, err := compute.RunTagged(ctx, root, in, tags)
+	compute, err := x.n.permittedEC2(ctx, c, "RunInstances", in)
+	if err != nil {
+		return nil, err
+	}
+	out, err := compute.RunTagged(ctx, c, in, tags)
 	if err != nil {
 		return nil, err
 	}
@@ -94,12 +109,13 @@ func (x scalingCompute) GetInstanceTypesFromInstanceRequirements(
 }
 
 // Start starts a stopped instance.
-func (x scalingCompute) Start(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error {
-	compute, root, err := x.service(account)
-	if err == nil {
-		_, err = compute.StartInstances(ctx, root, &awsec2.StartInstancesInput{InstanceIds: []string{string(id)}})
+func (x scalingCompute) Start(ctx context.Context, by autoscaling.Launcher, id fsm.InstanceID) error {
+	c, err := x.caller(ctx, by)
+	if err != nil {
+		return err
 	}
-	return err
+	in := &awsec2.StartInstancesInput{InstanceIds: []string{string(id)}}
+	return allowed(ctx, x.n, c, in, "StartInstances", (*ec2.Service).StartInstances)
 }
 
 // Stop stops an instance.

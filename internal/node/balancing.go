@@ -12,6 +12,7 @@ import (
 func (n *Node) newBalancing() *elb.Service {
 	return elb.New(elb.Config{
 		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Network: balancerNetwork{n}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+		LinkRole: n.who.users.EnsureLinkedRole,
 	})
 }
 

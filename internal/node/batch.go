@@ -18,14 +18,8 @@ import (
 func (n *Node) batchJobs(objects *s3.Service) *batch.Service {
 	return batch.New(batch.Config{
 		Region: n.cfg.Region, Control: n.control, API: s3controlapi.API().Service, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
-		Assume: func(ctx context.Context, role, session string) (*principal.Caller, error) {
-			c, err := n.who.tokens.AsService(ctx, batch.Principal, role, session)
-			if c != nil {
-				c.Region = n.cfg.Region
-			}
-			return c, err
-		},
-		Do: n.asCaller(objects), May: n.mayAct, Scan: objects.Scan, Leads: n.control.IsLeader,
+		Assume: n.who.tokens.AsService,
+		Do:     n.asCaller(objects), May: n.mayAct, Scan: objects.Scan, Leads: n.control.IsLeader,
 		Replicate: n.initiateReplication(objects), Eligible: objects.Replicates,
 	})
 }
@@ -52,7 +46,7 @@ func (n *Node) initiateReplication(objects *s3.Service) func(ctx context.Context
 	}
 }
 
-// mayAct returns an error if a caller may not do an action of S3 on a resource.
+// mayAct returns an error if a caller may not do an action on a resource. A denial has the wording of S3.
 func (n *Node) mayAct(ctx context.Context, c *principal.Caller, action, resource string) error {
 	caller := *c
 	return n.who.authorizer.Authorize(ctx, s3api.API().Service, &caller, []protocol.Access{{Action: action, Resource: resource}})

@@ -32,7 +32,7 @@ func (n *Node) openEC2(volumes *ebs.Manager, objects *s3.Service) (*ec2.Service,
 		Region: n.cfg.Region, Node: n.cfg.Node, Control: everywhere{hopeful{n.control}}, Nodes: n.hosts, NodesChanged: n.gossip.Changed, OtherZones: func() bool { return n.tuning.Load().OtherZones }, Storage: volumes, Keys: n.keys, Console: n.console, Screen: n.screen, Interrupt: n.interrupt, Variables: n.variables,
 		Objects: objectReader{objects}.open, Unpack: image.Unpack, ToRaw: toRaw, Store: exportStore{objects, n.cfg.Region}, Blocks: snapshotBlocks{volumes}, FromRaw: image.FromRaw, Scratch: n.dir.path("scratch"), Room: n.scratchRoom, Leader: n.control.IsLeader,
 		Replicas: ebs.LogCopies, NodeLostAfter: nodeLostAfter, Stalled: stalledVolumes{n, volumes}.ask, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
-		Dictionary: uefivars.HostDictionary, Upgraded: n.upgraded, Trace: n.trace, MayUseKey: n.mayUseKey(),
+		Dictionary: uefivars.HostDictionary, Upgraded: n.upgraded, Trace: n.trace, MayUseKey: n.mayUseKey("ec2"),
 		ClosedDefaultVPC: func(v *fsm.View) bool { return n.tuningAt(v).Compat.ClosedDefaultVPC },
 		InstanceIDNames:  func(v *fsm.View) bool { return n.tuningAt(v).Compat.InstanceIDNames },
 	})
@@ -133,9 +133,8 @@ func toRaw(ctx context.Context, src, format, dst string, progress func(done, tot
 // objectReader opens objects for imports.
 type objectReader struct{ *s3.Service }
 
-func (r objectReader) open(ctx context.Context, account fsm.AccountID, bucket, key string) (io.ReadCloser, int64, error) {
-	root := principal.Caller{Account: string(account), ARN: "arn:aws:iam::" + string(account) + ":root", UserID: string(account), Root: true}
-	out, err := r.GetObject(ctx, &root, &awss3.GetObjectInput{Bucket: &bucket, Key: &key})
+func (r objectReader) open(ctx context.Context, c *principal.Caller, bucket, key string) (io.ReadCloser, int64, error) {
+	out, err := r.GetObject(ctx, c, &awss3.GetObjectInput{Bucket: &bucket, Key: &key, ExpectedBucketOwner: &c.Account})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -34,9 +34,12 @@ func (e exportStore) root(account fsm.AccountID) *principal.Caller {
 	return &principal.Caller{Account: id, ARN: principal.RootARN(id), UserID: id, Root: true, Region: e.region}
 }
 
-func (e exportStore) Check(ctx context.Context, account fsm.AccountID, bucket string) error {
-	_, err := e.GetBucketLocation(ctx, e.root(account), &awss3.GetBucketLocationInput{Bucket: &bucket, ExpectedBucketOwner: aws.String(string(account))})
-	return err
+func (e exportStore) Check(ctx context.Context, c *principal.Caller, o ec2.ObjectName) error {
+	in := &awss3.GetBucketLocationInput{Bucket: &o.Bucket, ExpectedBucketOwner: &c.Account}
+	if _, err := e.GetBucketLocation(ctx, c, in); err != nil {
+		return err
+	}
+	return e.MayEncrypt(ctx, c, fsm.BucketName(o.Bucket), o.Key)
 }
 
 func (e exportStore) Has(ctx context.Context, o ec2.ObjectName) (bool, error) {

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"hive/events"
+	"hive/fsm"
+	"hive/iam/access"
+	"hive/iam/principal"
 	"hive/net/dataplane"
 	"hive/net/flowlog"
 	"hive/s3/accesslog"
@@ -21,18 +24,59 @@ func (n *Node) flowLogs(network *dataplane.Dataplane) *flowlog.Writer {
 // deliverTime limits one delivery, so that a destination that hangs does not keep the others waiting for long.
 const deliverTime = 20 * time.Second
 
-// deliverFlows writes a batch to its bucket, as the account that has both, or sends it as events.
+// deliverFlows writes a batch to its bucket, unless the bucket's policy denies that, or sends it as events.
 func (n *Node) deliverFlows(ctx context.Context, b flowlog.Batch) error {
 	ctx, cancel := context.WithTimeout(ctx, deliverTime)
 	defer cancel()
 	if b.Log.Bucket == "" {
+		if err := n.maySendFlows(ctx, b.Log); err != nil {
+			return err
+		}
 		return n.sendFlows(ctx, b)
+	}
+	ask := n.flowDelivery(b.Log.Account, b.Log.Bucket, b.Key(n.cfg.Region))
+	ask.UnlessDenied = true
+	if may, err := n.who.authorizer.ServiceMay(ask); err != nil {
+		return err
+	} else if !may {
+		return fmt.Errorf("the policy of the bucket %s denies s3:PutObject to %s", b.Log.Bucket, ask.Service)
 	}
 	text, err := b.Text()
 	if err != nil {
 		return err
 	}
-	return n.putAsOwner(ctx, b.Log.Account, b.Log.Bucket, b.Key(n.cfg.Region), "application/octet-stream", text, accesslog.Grants{})
+	return n.putAsOwner(ctx, ask.Principal(), b.Log.Bucket, b.Key(n.cfg.Region), "application/octet-stream", text, accesslog.Grants{})
+}
+
+// flowDelivery returns the request of the log delivery service to write an object with an account's flow logs.
+func (n *Node) flowDelivery(account fsm.AccountID, bucket, key string) access.OnBehalf {
+	return access.OnBehalf{
+		Service: "delivery.logs.amazonaws.com", Action: "s3:PutObject", Resource: "arn:aws:s3:::" + bucket + "/" + key,
+		Source: "arn:aws:logs:" + n.cfg.Region + ":" + string(account) + ":*", Account: account,
+		ACL: "bucket-owner-full-control",
+	}
+}
+
+// admitsFlowLogs implements actions.Needs.AdmitsFlowLogs. The Authorizer reports a policy that cannot be read.
+func (n *Node) admitsFlowLogs(v *fsm.View, account fsm.AccountID, bucket, key string) bool {
+	may, err := n.who.authorizer.ServiceMayIn(v, n.flowDelivery(account, bucket, key))
+	return may && err == nil
+}
+
+// maySendFlows refuses the delivery to a log group unless the flow log's role can be assumed and may write there.
+func (n *Node) maySendFlows(ctx context.Context, x fsm.FlowLog) error {
+	if !x.AsRole {
+		return nil
+	}
+	place := n.cfg.Region + ":" + string(x.Account)
+	c, err := n.who.tokens.AsService(ctx, principal.Service{
+		Name: "vpc-flow-logs.amazonaws.com", SourceAccount: string(x.Account),
+		SourceARN: "arn:aws:ec2:" + place + ":vpc-flow-log/" + string(x.ID),
+	}, x.Role, string(x.ID))
+	if err != nil {
+		return err
+	}
+	return n.mayAct(ctx, c, "logs:PutLogEvents", "arn:aws:logs:"+place+":log-group:"+x.Group+":log-stream:*")
 }
 
 // flowsPerEvent keeps an event well below the largest message of NATS, 1 MiB.

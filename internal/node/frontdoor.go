@@ -125,10 +125,13 @@ func (n *Node) descriptions() []*protocol.Service {
 func (n *Node) frontDoor(objects *s3.Service, compute *ec2.Service, direct *ec2.Direct, logs protocol.AccessLog, jobs *batch.Service) *awsd.Server {
 	who := n.who
 	names := route53.New(route53.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log})
-	params := ssm.New(ssm.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Sealer: n.box, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log})
+	params := ssm.New(ssm.Config{
+		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Sealer: n.box,
+		Keys: n.keys, MayUseKey: n.mayUseKey("ssm"), Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+	})
 	bin := rbin.New(rbin.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader})
 	r := backends{objects, who.users, who.tokens, compute, direct, names, n.trail, params, n.kms, jobs, n.watch.service, n.scaling, n.lifecycles, n.balancing, bin}
-	services, needs := append(r.services(), n.opts.Services...), actions.New(n.cfg.Region, n.control.View)
+	services, needs := append(r.services(), n.opts.Services...), who.needs
 	for i := range services {
 		s := &services[i]
 		s.Access = needs.Access(s.API.Service.Name)

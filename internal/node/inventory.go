@@ -23,9 +23,10 @@ func (n *Node) inventories(objects *s3.Service) *s3.Inventories {
 				Service: "s3.amazonaws.com", Action: "s3:PutObject", Resource: to.Resource() + "/" + key, Source: from.Resource(), Account: owner, ACL: "bucket-owner-full-control",
 			})
 		},
-		Put: func(ctx context.Context, owner fsm.AccountID, in *awss3.PutObjectInput) error {
-			account := string(owner)
-			_, err := objects.PutObject(ctx, &principal.Caller{Account: account, ARN: principal.RootARN(account), UserID: account, Root: true, Region: n.cfg.Region}, in)
+		Put: func(ctx context.Context, by principal.Service, owner fsm.AccountID, in *awss3.PutObjectInput) error {
+			c := principal.RootOf(string(owner), n.cfg.Region)
+			c.Delivery = &by
+			_, err := objects.PutObject(ctx, c, in)
 			return err
 		},
 	}

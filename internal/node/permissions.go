@@ -3,14 +3,15 @@ package node
 import (
 	"context"
 	"errors"
+	"net/http"
 
-	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hive/awsd/kmsapi"
 	"hive/awsd/protocol"
 	"hive/awsd/s3api"
-	"hive/iam/actions"
+	"hive/fsm"
+	"hive/iam/policy"
 	"hive/iam/principal"
 )
 
@@ -36,31 +37,43 @@ func (n *Node) maySee() func(ctx context.Context, c *principal.Caller, in any) (
 
 // may returns a function that tells whether a caller may call an operation of S3 with an input.
 func (n *Node) may(operation string) func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
-	service, needs := s3api.API().Service, actions.New(n.cfg.Region, n.control.View).Of("s3", operation)
+	service, needs := s3api.API().Service, n.who.needs.Of("s3", operation)
 	return func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
-		err := n.who.authorizer.Authorize(ctx, service, c, needs(c, in))
-		if no := (*protocol.Error)(nil); errors.As(err, &no) {
-			return false, nil
-		}
-		return err == nil, err
+		return granted(n.who.authorizer.Authorize(ctx, service, c, needs(c, in)))
 	}
 }
 
-// mayUseKey returns a function that tells whether a caller may use a key of KMS for an object or a volume.
-func (n *Node) mayUseKey() func(ctx context.Context, c *principal.Caller, operation, key string) (bool, error) {
-	service, needs := kmsapi.API().Service, actions.New(n.cfg.Region, n.control.View).Access("kms")
-	return func(ctx context.Context, c *principal.Caller, operation, key string) (bool, error) {
-		var input any = &awskms.DecryptInput{KeyId: &key}
-		switch operation {
-		case "GenerateDataKey":
-			input = &awskms.GenerateDataKeyInput{KeyId: &key}
-		case "GenerateDataKeyWithoutPlaintext":
-			input = &awskms.GenerateDataKeyWithoutPlaintextInput{KeyId: &key}
-		}
-		err := n.who.authorizer.Authorize(ctx, service, c, needs(c, operation, input))
-		if no := (*protocol.Error)(nil); errors.As(err, &no) {
-			return false, nil
-		}
-		return err == nil, err
+// granted separates a denial from the Authorizer's other errors.
+func granted(err error) (bool, error) {
+	if no := (*protocol.Error)(nil); errors.As(err, &no) && no.Status < http.StatusInternalServerError {
+		return false, nil
 	}
+	return err == nil, err
+}
+
+// mayUseKey returns a function that tells whether a service may use a KMS key on behalf of a caller. For the delivery
+// of logs and reports, what the key's policy says about the service principal takes precedence over the account.
+func (n *Node) mayUseKey(service string) func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) {
+	api := kmsapi.API().Service
+	return func(ctx context.Context, c *principal.Caller, use principal.KeyUse) (bool, error) {
+		if use.Key == "" && (c.Root || c.Anonymous) { // they have no policies that could deny
+			return true, nil
+		}
+		need, err := n.who.needs.KeyUse(service, c, use)
+		if err != nil {
+			return false, err
+		}
+		if c.Delivery != nil {
+			if effect, err := n.who.authorizer.DeliveryKeyEffect(c, need); err != nil || effect != policy.ImplicitDeny {
+				return effect == policy.Allow, err
+			}
+		}
+		caller := *c // the authorizer writes to it
+		return granted(n.who.authorizer.Authorize(ctx, api, &caller, []protocol.Access{need}))
+	}
+}
+
+// mayPutKeyPolicy is the lockout check of KMS.
+func (n *Node) mayPutKeyPolicy(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error) {
+	return n.who.authorizer.KeyPolicyAllows(v, c, x.Policy, n.who.needs.NextKeyPolicy(v, c, x))
 }

@@ -82,17 +82,18 @@ const s3Service = "s3.amazonaws.com"
 // caller returns the role of a rule. It reads the role's permissions each time, but assumes the role only now and then.
 func (r *replicator) caller(ctx context.Context, o *s3.Original) (*principal.Caller, error) {
 	role := o.Rule.Role
+	by := principal.Service{Name: s3Service, SourceARN: o.Bucket.Resource(), SourceAccount: string(o.BucketOwner())}
+	session := role + " " + by.SourceARN // a trust policy can admit one bucket and refuse another
 	r.mu.Lock()
-	c := r.callers[role]
+	c := r.callers[session]
 	r.mu.Unlock()
 	if c == nil || c.Session.Expires.Sub(r.clock.Now()) < time.Hour/2 {
 		var err error
-		if c, err = r.who.tokens.AsService(ctx, s3Service, role, "s3-replication"); err != nil {
+		if c, err = r.who.tokens.AsService(ctx, by, role, "s3-replication"); err != nil {
 			return nil, notAllowed(err, "AssumeRoleNotPermitted", "S3 cannot assume the role "+role+": it must exist, and its trust policy must allow sts:AssumeRole to the service "+s3Service)
 		}
-		c.Region = r.cfg.Region
 		r.mu.Lock()
-		r.callers[role] = c
+		r.callers[session] = c
 		r.mu.Unlock()
 	}
 	own := *c

@@ -104,6 +104,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.keys = keystore.New(keystore.Config{Group: n.control, Sealer: n.box, Clock: n.clock.Now, Rand: rand.Reader})
 	n.kms = kms.New(kms.Config{
 		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Keys: n.keys, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log, ReadPolicy: access.ReadKeyPolicy,
+		MayPutPolicy: n.mayPutKeyPolicy,
 	})
 	n.traces = trace.NewRecorder(string(n.cfg.Node), Version, n.log)
 	n.tuning.Store(&cluster.Tuning{})

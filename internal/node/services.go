@@ -248,7 +248,7 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	if err != nil {
 		return nil, nil, fmt.Errorf("shard store: %w", err)
 	}
-	s3cfg.Blobs, s3cfg.MayUseKey = store, n.mayUseKey()
+	s3cfg.Blobs, s3cfg.MayUseKey = store, n.mayUseKey("s3")
 	service = s3.New(s3cfg)
 	n.who.authorizer.ObjectTags, n.who.authorizer.ObjectACL = service.ObjectTags, service.ObjectACL
 	handler := store.Handler()

@@ -34,7 +34,7 @@ type Config struct {
 	Rand    io.Reader // for ids of jobs; must be safe for concurrent use
 	Log     *slog.Logger
 	// Assume returns a session of a role for the service.
-	Assume func(ctx context.Context, role, session string) (*principal.Caller, error)
+	Assume func(ctx context.Context, by principal.Service, role, session string) (*principal.Caller, error)
 	// Do calls an operation of S3 if the caller may do that.
 	Do func(ctx context.Context, c *principal.Caller, operation string, in any) (any, error)
 	// Scan reads the versions of a bucket, for generated manifests.

@@ -147,7 +147,8 @@ func (s *Service) step(ctx context.Context, j fsm.BatchJob) error {
 	if err != nil {
 		return err
 	}
-	c, err := s.cfg.Assume(ctx, o.Role, "s3-batch-operations_"+shown(j.ID))
+	by := principal.Service{Name: Principal, SourceARN: *arnOf(s.cfg.Region, &j), SourceAccount: string(j.Account)}
+	c, err := s.cfg.Assume(ctx, by, o.Role, "s3-batch-operations_"+shown(j.ID))
 	if err == nil {
 		switch j.State {
 		case fsm.JobNew, fsm.JobPreparing:

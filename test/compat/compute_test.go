@@ -9,6 +9,7 @@ import (
 	"hive/ec2"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/iam/principal"
 	"hive/internal/keystore"
 	"hive/net/vpc"
 )
@@ -22,8 +23,9 @@ var hosts = []ec2.NodeInfo{
 // compute returns an EC2 service without agents, so its instances stay pending.
 func (p *inProcess) compute() *ec2.Service {
 	return ec2.New(ec2.Config{
-		Keys:   keystore.New(keystore.Config{Group: p.group, Sealer: p.box, Clock: p.clock, Rand: rand.Reader}),
-		Region: region, Node: hosts[0].ID, Control: p.group, Nodes: func() []ec2.NodeInfo { return hosts }, Leader: func() bool { return true },
+		Keys:      keystore.New(keystore.Config{Group: p.group, Sealer: p.box, Clock: p.clock, Rand: rand.Reader}),
+		MayUseKey: func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) { return true, nil },
+		Region:    region, Node: hosts[0].ID, Control: p.group, Nodes: func() []ec2.NodeInfo { return hosts }, Leader: func() bool { return true },
 		Replicas: 1, Scratch: p.t.TempDir(), Clock: p.clock, Rand: ec2test.Random(), Log: slog.New(slog.DiscardHandler),
 		Trace: func(v *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error) {
 			ends := map[fsm.NodeID]vpc.Underlay{}

@@ -85,7 +85,7 @@ func (p *inProcess) front() http.Handler {
 	objects := s3.New(s3.Config{
 		Region: region, Control: p.group, Index: []s3.Group{fsmtest.New(p.t, fsm.Index)}, Clock: p.clock, Rand: rand.Reader, Log: log,
 		MayList:   func(context.Context, *principal.Caller, string, string) (bool, error) { return true, nil },
-		MayUseKey: func(context.Context, *principal.Caller, string, string) (bool, error) { return true, nil },
+		MayUseKey: func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) { return true, nil },
 		Keys:      keystore.New(keystore.Config{Group: p.group, Sealer: p.box, Clock: p.clock, Rand: rand.Reader}),
 	})
 	authorizer.ObjectTags, authorizer.ObjectACL = objects.ObjectTags, objects.ObjectACL

@@ -1,0 +1,18 @@
+package policy
+
+// DefaultForKey returns the default policy of a KMS key. It leaves all decisions to the account's own policies.
+func DefaultForKey(owner string) string {
+	return `{
+  "Version" : "2012-10-17",
+  "Id" : "key-default-1",
+  "Statement" : [ {
+    "Sid" : "Enable IAM User Permissions",
+    "Effect" : "Allow",
+    "Principal" : {
+      "AWS" : "arn:aws:iam::` + owner + `:root"
+    },
+    "Action" : "kms:*",
+    "Resource" : "*"
+  } ]
+}`
+}

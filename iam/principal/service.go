@@ -1,0 +1,35 @@
+package principal
+
+// Service is an AWS service that acts for a resource of an account.
+type Service struct {
+	Name          string // the service principal, such as "dlm.amazonaws.com"
+	SourceARN     string // the resource
+	SourceAccount string // its owner
+}
+
+// Keys returns the condition keys that name the resource, in lower case.
+func (s Service) Keys() map[string][]string {
+	return map[string][]string{"aws:sourcearn": {s.SourceARN}, "aws:sourceaccount": {s.SourceAccount}}
+}
+
+// KeyUse is a request that a service makes to KMS with its caller's permissions.
+type KeyUse struct {
+	Operation string            // "Decrypt"
+	Key       string            // ARN of a customer managed key; "" for the service's AWS managed key
+	Context   map[string]string // the encryption context
+}
+
+// Principals of the services that have service-linked roles.
+const (
+	AlarmService     = "events.amazonaws.com"
+	ScalingService   = "autoscaling.amazonaws.com"
+	BalancingService = "elasticloadbalancing.amazonaws.com"
+)
+
+// LinkedRoleARN returns the ARN of an account's default role for one of these services.
+func LinkedRoleARN(account, service string) string {
+	name := map[string]string{
+		AlarmService: "CloudWatchEvents", ScalingService: "AutoScaling", BalancingService: "ElasticLoadBalancing",
+	}[service]
+	return "arn:aws:iam::" + account + ":role/aws-service-role/" + service + "/AWSServiceRoleFor" + name
+}
