@@ -68,6 +68,7 @@ var fakeAnswers = map[string]func() any{
 	"POST /v1/drain":            func() any { return new(admin.Drain) },
 	"POST /v1/cordon":           func() any { return new(admin.Cordoned) },
 
+	"POST /v1/kms/reset-policy": func() any { return new(admin.KeyPolicyReset) },
 	"GET /v1/images/aliases":    func() any { return new([]admin.ImageAlias) },
 	"PUT /v1/images/aliases":    func() any { return new(admin.ImageAlias) },
 	"DELETE /v1/images/aliases": func() any { return new(struct{}) },

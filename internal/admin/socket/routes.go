@@ -133,6 +133,10 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 			return struct{}{}, d.RevokeToken(r.Context(), r.PathValue("id"))
 		},
 
+		"POST /v1/kms/reset-policy": withBody(func(r *http.Request, in admin.KeyPolicyReset) (any, error) {
+			return d.ResetKeyPolicy(r.Context(), in.Key)
+		}),
+
 		"GET /v1/images/aliases": func(r *http.Request) (any, error) { return d.ImageAliases(r.Context()) },
 		"PUT /v1/images/aliases": withBody(func(r *http.Request, in admin.ImageAlias) (any, error) {
 			return d.SetImageAlias(r.Context(), in)
