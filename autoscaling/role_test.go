@@ -35,6 +35,12 @@ func TestTheFirstGroupCreatesTheServiceLinkedRole(t *testing.T) {
 
 func TestAGroupOfAnOlderReleaseActsAsTheAccountUntilItOptsIn(t *testing.T) {
 	r := newRig(t)
+	r.ok(nil, r.scaling.change(t.Context(), func(d *fsm.Draft) error {
+		cluster, _ := fsm.TheCluster(d.View())
+		cluster.Level = fsm.Level
+		fsm.SaveCluster(d, cluster)
+		return nil
+	}))
 	r.create("web", 0, 1, 0)
 	// downgrade returns the role of the group's launches, and then stores the group as 0.2.0 did.
 	downgrade := func() (role string) {
