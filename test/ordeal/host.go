@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,6 +38,13 @@ func command(ctx context.Context, line string, args ...any) error {
 
 // newHost prepares the namespaces and disks below dir. number selects names and addresses that no other run uses.
 func newHost(ctx context.Context, dir string, nodes int, number uint64) (*host, error) {
+	taken, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil, err
+	}
+	for try := 0; try < 256 && strings.Contains(fmt.Sprint(taken), fmt.Sprintf("198.19.%d.", number%256)); try++ {
+		number++ // another run has this subnet
+	}
 	h := &host{dir: dir, id: fmt.Sprintf("od%04x", number&0xffff), subnet: fmt.Sprintf("198.19.%d", number%256), nodes: nodes}
 	lines := []string{
 		"ip netns add " + h.id, "ip -n " + h.id + " link add br0 type bridge", "ip -n " + h.id + " link set br0 up",

@@ -2,10 +2,14 @@
 // their disks fail, hang, rot and fill. A model knows which answers are possible: what was acknowledged is there, what was not
 // answered may be there or not, and a locked version is never gone. In the end everything is read again.
 //
+// With -combine, the seed chooses two events that overlap, such as a key rotation and a recovery (combine.go). That run
+// also has an instance with a volume, and checks what `hive status` says.
+//
 // A run prints its seed. The same seed draws the same requests and troubles again, as far as the answers allow.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -30,8 +34,11 @@ func main() {
 	flag.Int64Var(&o.largest, "largest", 0, "largest object in bytes; by default 300 MiB if the run takes more than 5 minutes, else 16 MiB")
 	flag.StringVar(&o.dir, "dir", "", "directory for the nodes (short: sockets lie in it); a temporary one otherwise")
 	flag.BoolVar(&o.keep, "keep", false, "keep the nodes' directories and logs after a fault")
+	flag.BoolVar(&o.combine, "combine", false, "overlap two events that the seed chooses; -bin must be built with the tag faults")
+	flag.StringVar(&o.from, "from", "", "with -combine: the binary that an upgrade begins with; -bin by default")
 	chosen := flag.String("troubles", "", "the only troubles to make, with commas: "+names(allTroubles)+"; none")
 	flag.Parse()
+	o.from = cmp.Or(o.from, o.bin)
 	if o.seed == 0 {
 		o.seed = rand.Uint64() >> 32
 	}
@@ -53,12 +60,12 @@ func main() {
 }
 
 type options struct {
-	bin, dir       string
+	bin, from, dir string
 	time           time.Duration
 	seed           uint64
 	nodes, clients int
 	largest        int64
-	keep           bool
+	keep, combine  bool
 	troubles       []trouble
 }
 
@@ -102,13 +109,21 @@ func (o *options) run(ctx context.Context) (err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
-	r, err := newRun(ctx, *o, dir)
-	if err == nil {
-		err = r.all(ctx)
+	if o.combine {
+		err = o.runCombined(ctx, dir)
+	} else {
+		err = o.runModel(ctx, dir)
 	}
-	err = errors.Join(err, r.end())
 	if err != nil && o.keep {
 		return fmt.Errorf("%w\nkept %s", err, dir)
 	}
 	return errors.Join(err, os.RemoveAll(dir))
+}
+
+func (o *options) runModel(ctx context.Context, dir string) error {
+	r, err := newRun(ctx, *o, dir)
+	if err == nil {
+		err = r.all(ctx)
+	}
+	return errors.Join(err, r.end())
 }
