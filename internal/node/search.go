@@ -120,6 +120,9 @@ func (n *Node) contact(ctx context.Context, missing []cluster.BundleMember, foun
 
 // multicast returns the other nodes that claim to be of this cluster. The claim gives them no trust.
 func (n *Node) multicast(ctx context.Context) []discover.Found {
+	if net.ParseIP(n.cfg.Advertise).IsLoopback() {
+		return nil // its cluster is on this host, so it has nothing to ask the network
+	}
 	// The library waits for its timeout even when it is cancelled.
 	found, _, err := discover.Find(context.WithoutCancel(ctx), discover.Query{Timeout: multicastWait})
 	if err != nil {
