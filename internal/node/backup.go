@@ -32,7 +32,7 @@ func (b backups) Create(ctx context.Context, plan fsm.BackupPlan, did func(strin
 	var late []admin.LateVolume
 	if plan.Data {
 		var end func() error
-		if end, err = backup.Begin(ctx, to, n.cfg.ClusterID, time.Now()); err != nil {
+		if end, err = backup.Begin(ctx, to, n.cfg.ClusterID, n.clock.Now()); err != nil {
 			return out, err
 		}
 		defer func() { err = errors.Join(err, end()) }()
@@ -41,12 +41,12 @@ func (b backups) Create(ctx context.Context, plan fsm.BackupPlan, did func(strin
 		}
 	}
 	did("reading the states of " + fmt.Sprint(len(n.groups)) + " groups")
-	created := time.Now()
+	created := n.clock.Now()
 	states, held, err := n.states(ctx)
 	if err != nil {
 		return out, err
 	}
-	taken := time.Now()
+	taken := n.clock.Now()
 	m, err := backup.Create(ctx, to, backup.Options{
 		Cluster: n.cfg.ClusterID, Region: n.cfg.Region, Version: Version, Recipient: plan.Recipient, SealKey: n.box.Keys(),
 		States: states, Data: data, Created: created, Taken: taken, Spool: n.opts.Dir, Progress: did,
@@ -77,7 +77,11 @@ func (n *Node) backupStore(p fsm.BackupPlace) (backup.Store, error) {
 			return nil, fmt.Errorf("secret key of the place for backups: %w", err)
 		}
 	}
-	return backup.At(p, string(secret))
+	store, err := backup.At(p, string(secret))
+	if bucket, ok := store.(*backup.Bucket); ok {
+		bucket.Clock = n.clock.Now
+	}
+	return store, err
 }
 
 // changeBackupPlan records what became of the plan's last backup.
@@ -106,7 +110,7 @@ const (
 // keepBackups writes backups as the plan says while this node leads the control group.
 func (n *Node) keepBackups(ctx context.Context) error {
 	for {
-		if n.control.IsLeader() {
+		if n.runsSchedules() {
 			if err := n.backupIfDue(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, fsm.ErrConflict) {
 				n.log.Warn("a backup has failed and is tried again", "err", err)
 			}
@@ -130,18 +134,25 @@ func (n *Node) backupIfDue(ctx context.Context) error {
 	if usable, err := n.checkDirectory(ctx, plan); !usable || err != nil {
 		return err
 	}
-	now, every := time.Now(), time.Duration(plan.Every)*time.Second
-	if every == 0 || now.Before(time.Unix(plan.Failed, 0).Add(min(every, backupRetry))) {
+	now, every := n.clock.Now(), time.Duration(plan.Every)*time.Second
+	if every == 0 || recent(plan.Failed, min(every, backupRetry), now) {
 		return nil
 	}
 	if err := n.saver.begin(ctx); err != nil {
 		n.log.Info("the log is not saved yet", "err", err) // if the place is to blame, the backup fails too, and the plan says so
 	}
-	if now.Before(time.Unix(plan.Done, 0).Add(every)) && !n.saver.uncovered(plan) {
+	if recent(plan.Done, every, now) && !n.saver.uncovered(plan) {
 		return nil
 	}
 	_, err := backups{n}.Planned(ctx, plan, func(string) {})
 	return err
+}
+
+// recent reports whether a Unix time is less than d ago. A time in the future comes from a wrong clock, and must not
+// suspend the schedule until then.
+func recent(unix int64, d time.Duration, now time.Time) bool {
+	age := now.Sub(time.Unix(unix, 0))
+	return age > -maxSkew && age < d
 }
 
 // Planned writes a backup at the place of the plan, records it there, and deletes old ones.
@@ -164,7 +175,7 @@ func (b backups) Planned(ctx context.Context, plan fsm.BackupPlan, did func(stri
 			p.Last, p.Done, p.Size = made.Name, made.Created.Unix(), made.Size
 		}
 		if err != nil {
-			p.Failed, p.Cause = time.Now().Unix(), err.Error()
+			p.Failed, p.Cause = b.n.clock.Now().Unix(), err.Error()
 		}
 	}))
 }
@@ -173,6 +184,15 @@ func (b backups) prune(ctx context.Context, plan fsm.BackupPlan, did func(string
 	from, err := b.n.ownPlace(ctx, plan)
 	if err != nil {
 		return err
+	}
+	all, err := backup.List(ctx, from)
+	if err != nil {
+		return fmt.Errorf("delete old backups: %w", err)
+	}
+	for _, x := range all {
+		if plan.Keep > 0 && x.Time().Sub(b.n.clock.Now()) > maxSkew {
+			plan.Keep++ // a backup that a wrong clock has dated in the future must not displace newer ones
+		}
 	}
 	gone, err := backup.Prune(ctx, from, b.n.cfg.ClusterID, plan.Keep)
 	for _, name := range gone {

@@ -143,7 +143,7 @@ func (s *logSaver) skipLocked() error {
 	for i, g := range s.n.groups {
 		groups[i] = backup.Span{Group: g.id, To: g.Applied()}
 	}
-	segment, err := s.log.Begin(groups, time.Now())
+	segment, err := s.log.Begin(groups, s.n.clock.Now())
 	if err != nil {
 		s.stopLocked()
 		return err
@@ -196,7 +196,7 @@ func (s *logSaver) endLocked(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposePatience)
 	defer cancel()
-	now := time.Now()
+	now := s.n.clock.Now()
 	if err := s.n.catchUp(ctx); err != nil {
 		return err
 	}
@@ -209,7 +209,7 @@ func (s *logSaver) endLocked(ctx context.Context) error {
 		return err
 	}
 	s.keepLocked(segment)
-	s.next = now.Add(segmentEvery)
+	s.next = time.Now().Add(segmentEvery)
 	return nil
 }
 
@@ -243,7 +243,8 @@ func (s *logSaver) stopLocked() {
 func (s *logSaver) uncovered(plan fsm.BackupPlan) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.log != nil && plan.Done < s.log.Since().Unix()
+	// No backup can follow a start that a wrong clock has dated in the future.
+	return s.log != nil && plan.Done < s.log.Since().Unix() && s.log.Since().Sub(s.n.clock.Now()) < maxSkew
 }
 
 // sendAll stores segments, and then the blobs that they name.
@@ -354,7 +355,7 @@ func (s *logSaver) tell(ctx context.Context, failure error) {
 	if err == nil && (late && plan.Failed == 0 || told && failure == nil) {
 		err = s.n.changeBackupPlan(ctx, func(p *fsm.BackupPlan) {
 			if p.Failed, p.Cause = 0, ""; late {
-				p.Failed, p.Cause = time.Now().Unix(), logFailure+failure.Error()
+				p.Failed, p.Cause = s.n.clock.Now().Unix(), logFailure+failure.Error()
 			}
 		})
 	}

@@ -57,7 +57,7 @@ func (n *Node) checkDirectory(ctx context.Context, plan fsm.BackupPlan) (usable 
 	}
 	switch {
 	case refused && plan.Cause != failure.Error():
-		err = n.changeBackupPlan(ctx, func(p *fsm.BackupPlan) { p.Failed, p.Cause = time.Now().Unix(), failure.Error() })
+		err = n.changeBackupPlan(ctx, func(p *fsm.BackupPlan) { p.Failed, p.Cause = n.clock.Now().Unix(), failure.Error() })
 	case failure == nil && recorded:
 		err = n.changeBackupPlan(ctx, func(p *fsm.BackupPlan) { p.Failed, p.Cause = 0, "" })
 	}

@@ -108,6 +108,11 @@ func TestASkewedNodeIsNamedAndNotReady(t *testing.T) {
 	awaitReadiness(t, wrong, 0, http.StatusServiceUnavailable)
 	awaitReadiness(t, other, 0, http.StatusOK)
 
+	newKey(t, c)
+	if made := createBackup(t, c, t.TempDir()); time.Since(made.Created).Abs() > time.Hour {
+		t.Errorf("the skewed node dates a backup %v", made.Created)
+	}
+
 	// By these clocks, no certificate of the cluster is valid.
 	for ahead, text := range map[time.Duration]string{5000 * clockDay: "5000 days ahead", -5000 * clockDay: "5000 days behind"} {
 		wrong.Stop()
@@ -154,5 +159,24 @@ func TestAClusterHealsAfterAllClocksWereAhead(t *testing.T) {
 			awaitClockProblem(t, c.Nodes[0], "")
 			restore()
 		})
+	}
+}
+
+func TestABackupFromTheFutureNeitherStopsNorDisplacesScheduledOnes(t *testing.T) {
+	t.Parallel()
+	c, dir := testcluster.Start(t, 1), t.TempDir()
+	n, key := c.Nodes[0], newKey(t, c)
+	schedule := admin.BackupSchedule{To: &admin.BackupPlace{Directory: dir}, Every: 3600, Keep: 1}
+	if err := n.Admin.Do(t.Context(), "PUT", "/v1/backup", schedule, nil); err != nil {
+		t.Fatal(err)
+	}
+	for _, ahead := range []time.Duration{10 * time.Hour, 0} {
+		n.SetClock(ahead)
+		var name string
+		n.Wait("a backup of this time", func(s admin.Status) bool {
+			name = s.Backup.Last
+			return time.Now().Add(ahead).Sub(s.Backup.Done).Abs() < time.Hour
+		})
+		openBackup(t, dir, name, key)
 	}
 }

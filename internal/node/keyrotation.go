@@ -284,14 +284,14 @@ func (n *Node) nextKeyStep(ctx context.Context, kind fsm.KeyKind, asked uint64, 
 		if next < len(steps) {
 			r.Step = steps[next]
 			if r.Step == fsm.KeyUse {
-				r.Since = time.Now().Unix()
+				r.Since = n.clock.Now().Unix()
 			}
 			if err := n.keyCare(kind).Enter(d, &c, &r); err != nil {
 				return err
 			}
 			fsm.SaveCluster(d, c)
 		} else if r.Again {
-			wantRotation(&r, r.AgainHasty)
+			n.wantRotation(&r, r.AgainHasty)
 		} else {
 			r.Step = fsm.KeySettled
 		}
@@ -323,7 +323,7 @@ func (k keyRing) Rotate(d *fsm.Draft, kind fsm.KeyKind, endSessions bool) (repla
 	r.Hasty, replaced = r.Hasty || hasty, true
 	switch {
 	case r.Step == fsm.KeySettled:
-		wantRotation(&r, hasty)
+		k.n.wantRotation(&r, hasty)
 	case r.Step == fsm.KeyWanted, r.Step == fsm.KeyAccept && !endSessions:
 	case keepsSessions(kind, r), !fsm.LevelReached(d.View(), 3):
 		replaced = false
@@ -340,8 +340,8 @@ func keepsSessions(kind fsm.KeyKind, r fsm.KeyRotation) bool {
 }
 
 // wantRotation turns the record of the last rotation into that of a new one.
-func wantRotation(r *fsm.KeyRotation, hasty bool) {
-	r.ID, r.Step, r.Began, r.Hasty, r.Until = rand.Text(), fsm.KeyWanted, time.Now().Unix(), hasty, 0
+func (n *Node) wantRotation(r *fsm.KeyRotation, hasty bool) {
+	r.ID, r.Step, r.Began, r.Hasty, r.Until = rand.Text(), fsm.KeyWanted, n.clock.Now().Unix(), hasty, 0
 	r.Again, r.AgainHasty = false, false
 }
 

@@ -40,7 +40,7 @@ func (s sealKeys) Enter(_ *fsm.Draft, _ *fsm.Cluster, r *fsm.KeyRotation) error 
 		r.Known = digestOf(key)
 		return s.keep(slices.Concat(s.n.box.Keys()[:seal.KeySize], key)) // before anybody is told of it
 	case fsm.KeyRest:
-		r.Until = time.Now().Add(longestSession).Unix()
+		r.Until = s.n.clock.Now().Add(longestSession).Unix()
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func (s sealKeys) Work(ctx context.Context, r fsm.KeyRotation) (time.Duration, e
 	case fsm.KeyRenew:
 		return 0, s.renewAll(ctx)
 	case fsm.KeyRest:
-		if left := time.Until(time.Unix(restsUntil(r), 0)); left > 0 {
+		if left := time.Unix(restsUntil(r), 0).Sub(s.n.clock.Now()); left > 0 {
 			return min(left, time.Hour), nil
 		}
 		return 0, s.renewAll(ctx) // what was on its way

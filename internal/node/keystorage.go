@@ -25,7 +25,7 @@ func (storageKeys) Describe(fsm.Cluster, *admin.Key) {}
 func (s storageKeys) Work(ctx context.Context, r fsm.KeyRotation) (time.Duration, error) {
 	if r.Step == fsm.KeyUse {
 		next := time.Unix(r.Since+1, 0) // Since has whole seconds, and a key that was made in that second is an old one
-		if wait := time.Until(next); wait > 0 {
+		if wait := next.Sub(s.n.clock.Now()); wait > 0 {
 			return wait, nil
 		}
 		return 0, s.renewAccounts(ctx, next.UnixMilli())

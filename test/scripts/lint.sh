@@ -50,10 +50,10 @@ code() {
   check 'the types of the JavaScript client' test/scripts/matrix.sh javascript
   # These tags only add tests. The tag of the man pages' command replaces a file.
   local tests=-tags=nightly,iommu,clients,matrix
-  check 'go vet' go vet $tests,manual ./...
-  check 'go vet without the manual' go vet cmd/hive/man_none.go # for its package, go vet would go through all others again
+  check 'go vet' go vet $tests,manual,faults ./...
+  check 'go vet without the manual and the faults' go vet cmd/hive/man_none.go cmd/hive/systemclock.go # for its package, go vet would go through all others again
   check staticcheck "${tool[@]}" $staticcheck $tests ./...
-  check 'staticcheck of the manual' "${tool[@]}" $staticcheck -tags=manual ./cmd/hive
+  check 'staticcheck of the manual' "${tool[@]}" $staticcheck -tags=manual,faults ./cmd/hive
 }
 
 case ${1:-all} in
