@@ -336,6 +336,7 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 
 	r.run("hive key list")
 	r.run("hive key rotate gossip", "gossip", "gossip --yes")
+	r.run("hive key rotate ca", "rotate ca", "rotate ca --yes")
 	r.run("hive key rotate all --end-sessions", "all", "all --yes")
 
 	r.run("hive raft demote node2", "node2", "node2 --yes")
@@ -356,6 +357,8 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 		return err
 	})
 
+	r.run("hive status -o json")
+	r.run("hive cluster settings KEY=false", "KEY", "compat.closed-default-vpc")
 	r.run("hive upgrade plan")
 	r.run("hive upgrade apply", "apply", "apply --yes")
 	r.run(`hive upgrade apply --with "ssh {host} sudo systemctl restart hive"`, "ssh {host} sudo systemctl restart hive", "true", "apply", "apply --yes")

@@ -26,6 +26,7 @@ func recoverCommand() *cli.Command {
 		Description: `For a cluster without a leader whose missing nodes will never come back. First start every node that can still
 start: each may have what the others lack. The command shows what will be missing, and asks.
 It removes the lost nodes for good: one that comes back stops, until it joins again with a new token.
+Power off lost hosts that may still run: their guests could otherwise run twice.
 
 Examples:
   hive recover --plan
