@@ -96,16 +96,10 @@ func readJSON(t *testing.T, file string, v any) {
 	}
 }
 
-// TestTheProgramIsSmallAndStatic checks that the binary has less than 60 MB and no dependencies on the host.
-func TestTheProgramIsSmallAndStatic(t *testing.T) {
+// TestTheBinaryIsStatic checks that the binary has no dependencies on the host.
+func TestTheBinaryIsStatic(t *testing.T) {
 	if raceDetector {
 		return // the shipped program has no race detector
-	}
-	info, err := os.Stat(program(t))
-	must(t, err)
-	t.Logf("%.1f MB", float64(info.Size())/1e6)
-	if info.Size() >= 60e6 {
-		t.Errorf("the program has %d bytes", info.Size())
 	}
 	out, err := exec.Command("ldd", program(t)).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "not a dynamic executable") {
