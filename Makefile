@@ -11,7 +11,7 @@ export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false $(NOT_INLI
 # With 12 GiB of memory or more, the compiler and the linters collect their garbage less often, which saves a quarter of their time.
 ROOMY := $(shell awk '/^MemTotal:/ && $$2 >= 12e6 { print "GOGC=400 GOMEMLIMIT=5GiB" }' /proc/meminfo 2>/dev/null)
 
-.PHONY: help build console manual demo compile test quick race lint generate matrix clients bench guest guest-debian nightly install uninstall release clean
+.PHONY: help build console manual demo compile test quick race lint generate matrix clients bench guest guest-debian ordeal nightly install uninstall release clean
 
 help:
 	@echo "make demo      install what is needed, build bin/hive, form a cluster of three and use it"
@@ -28,6 +28,7 @@ help:
 	@echo "make bench     the tables of docs/benchmarks.md, measured here; some of them need root"
 	@echo "make guest     the tiny image that tests and the demo boot; prints its path (kept in .tools/guest)"
 	@echo "make guest-debian  the same with systemd, cloud-init and sshd; takes minutes, and root"
+	@echo "make ordeal    two events at once, such as a recovery and a key rotation; SEEDS=... selects pairs; needs root"
 	@echo "make nightly   long fuzzing, a system with cloud-init as a guest, installations, packages, ten nodes with upgrades; takes hours"
 	@echo "make install   program, man pages, completions and systemd unit below PREFIX (/usr/local); uninstall removes them"
 	@echo "make release   archives, .deb and .rpm for amd64 and arm64, with their checksums, in bin/release"
@@ -107,6 +108,14 @@ guest:
 guest-debian:
 	@test/scripts/install.sh guest-debian
 	@go run ./test/guest/mkguest debian
+
+ordeal: SEEDS ?= $(shell seq 45)
+ordeal:
+	@test/scripts/install.sh test
+	go build $(FLAGS) -tags=faults -o bin/hive-faults ./cmd/hive
+	go build $(FLAGS) -o bin/ordeal ./test/ordeal
+	@failed=; for seed in $(SEEDS); do bin/ordeal -combine -bin bin/hive-faults -from '$(FROM)' -seed $$seed || failed+=" $$seed"; done; \
+		[ -z "$$failed" ] || { echo "failed seeds:$$failed"; exit 1; }
 
 nightly:
 	@test/scripts/install.sh test

@@ -1,6 +1,7 @@
 package test
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 )
@@ -19,4 +20,18 @@ func TestAnOrdealLosesNothingAcknowledged(t *testing.T) {
 			t.Log(out)
 		})
 	}
+}
+
+// TestACombinedOrdeal runs one pair of events: a rotation of all keys during a partition. `make ordeal` runs all pairs.
+func TestACombinedOrdeal(t *testing.T) {
+	t.Parallel()
+	if os.Geteuid() != 0 {
+		t.Skip("NOT RUN: guests, network namespaces and loop devices need root")
+	}
+	ordeal := filepath.Join(shortDir(t), "ordeal")
+	_, err := command(t, nil, "go", "build", "-buildvcs=false", "-o", ordeal, "hive/test/ordeal")
+	must(t, err)
+	out, err := command(t, nil, ordeal, "-combine", "-bin", program(t), "-dir", shortDir(t), "-time", "20s", "-seed", "1")
+	must(t, err)
+	t.Log(out)
 }

@@ -34,7 +34,7 @@ func main() {
 	flag.Int64Var(&o.largest, "largest", 0, "largest object in bytes; by default 300 MiB if the run takes more than 5 minutes, else 16 MiB")
 	flag.StringVar(&o.dir, "dir", "", "directory for the nodes (short: sockets lie in it); a temporary one otherwise")
 	flag.BoolVar(&o.keep, "keep", false, "keep the nodes' directories and logs after a fault")
-	flag.BoolVar(&o.combine, "combine", false, "overlap two events that the seed chooses; -bin must be built with the tag faults")
+	flag.BoolVar(&o.combine, "combine", false, "overlap two events that the seed chooses; a wrong clock needs a -bin with the build tag faults")
 	flag.StringVar(&o.from, "from", "", "with -combine: the binary that an upgrade begins with; -bin by default")
 	chosen := flag.String("troubles", "", "the only troubles to make, with commas: "+names(allTroubles)+"; none")
 	flag.Parse()
