@@ -48,4 +48,9 @@ func TestServicesActAsTheirLinkedRoles(t *testing.T) {
 	l.alarm(t, id, "terminate")
 	await("Successfully executed action", "cloudwatch describe-alarm-history")
 	cli("iam get-role --role-name AWSServiceRoleForCloudWatchEvents")
+
+	l.vpc = cli("ec2 describe-vpcs --query Vpcs[0].VpcId")
+	cli("autoscaling delete-auto-scaling-group --auto-scaling-group-name web --force-delete")
+	await("0", "autoscaling describe-auto-scaling-groups --query length(AutoScalingGroups)")
+	l.gone(t, strings.Fields(cli("ec2 describe-instances --query Reservations[].Instances[].InstanceId"))...)
 }
