@@ -4,7 +4,7 @@
 case $1 in bound | renew) ;; *) exit 0 ;; esac
 ip link set "$interface" mtu "${mtu:-1500}"
 if ! ip -4 -o addr show dev "$interface" | grep -q " $ip/$mask "; then
-  ip addr flush dev "$interface"
+  ip -4 addr flush dev "$interface" # without its link-local IPv6 address, the kernel cannot probe its router
   ip addr add "$ip/$mask" dev "$interface"
 fi
 via() { # via DESTINATION ROUTER
