@@ -25,7 +25,7 @@ import (
 
 // TestOperatorsSeeAllNodes shares one cluster, because it takes longer to form than all that follows.
 func TestOperatorsSeeAllNodes(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a bundle profiles the whole process within a time limit, including the clusters of other tests.
 	c := testcluster.Start(t, 3)
 	t.Run("Prometheus reads every node with the token, and nobody else does", func(t *testing.T) { testScrape(t, c) })
 	t.Run("every metric of the catalogue is there", func(t *testing.T) { testCatalogue(t, c) })
