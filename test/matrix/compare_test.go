@@ -52,6 +52,9 @@ func (c comparing) compare(ctx context.Context, call compat.Call) error {
 	var errs []error
 	for i := 1; i < len(c); i++ {
 		for _, path := range differences(all[0], all[i], all[len(c)]) {
+			if alternating[call.Op+path] && all[0][path] != "" && all[i][path] != "" {
+				continue
+			}
 			if !customized[c[i].name+" "+call.Op+path] {
 				errs = append(errs, fmt.Errorf("%s is %.200q for %s, but %.200q for %s",
 					path, all[0][path], c[0].name, all[i][path], c[i].name))
@@ -59,6 +62,12 @@ func (c comparing) compare(ctx context.Context, call compat.Call) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// alternating lists the members that keep returning to earlier values, so that equal reads before and after prove
+// nothing. They only have to be present.
+var alternating = map[string]bool{
+	"GetConsoleScreenshot.ImageData": true, // the cursor blinks
 }
 
 // customized lists the members that a client changes on purpose.
