@@ -9,7 +9,7 @@ import (
 // A table is text, one line per operation and shape, columns parted by tabs (its grammar stands in
 // awsd/protocol/table.go). The alternatives were weighed: composite literals for EC2's 10,000 members cost
 // minutes of compiling, a megabyte of code and their whole construction at every start; a packed binary
-// would save 200 KB of a 60 MB budget and could no longer be read in a diff. Text costs nothing at start,
+// would save 200 KB and could no longer be read in a diff. Text costs nothing at start,
 // because a line is parsed when its operation is first asked for.
 type table struct {
 	service service

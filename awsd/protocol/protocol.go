@@ -40,6 +40,9 @@ type Access struct {
 	// UnlessDenied says that the caller needs no Allow, because a service has the permission. An explicit Deny still
 	// refuses the request.
 	UnlessDenied bool
+	// SameAccount says that the handler refuses a bucket of another account with an error of its own. The policy of
+	// such a bucket is not evaluated.
+	SameAccount bool
 }
 
 // Body is a request's payload as a handler reads it: already de-chunked. Its signature and its declared

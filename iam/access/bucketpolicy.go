@@ -71,7 +71,7 @@ func (a *Authorizer) readBuckets(ctx context.Context, ask *question) error {
 				}
 				bucket.name, bucket.owner, bucket.doc, bucket.closed = name, have.Owner, doc, have.Public && fsm.BlockOf(v, name, have.Owner).Restrict
 			}
-			if bucket.name == "" {
+			if bucket.name == "" || n.SameAccount && string(bucket.owner) != ask.caller.Account {
 				continue
 			}
 			if ask.buckets == nil {

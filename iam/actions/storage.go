@@ -124,7 +124,8 @@ func (r *request) needDisk(bucket *types.UserBucket, at *string) {
 // needRead adds s3:GetObject, with the object's tags.
 func (r *request) needRead(object target) {
 	r.needAction("s3:GetObject", object)
-	r.out[len(r.out)-1].ObjectTags = true
+	added := &r.out[len(r.out)-1]
+	added.ObjectTags, added.SameAccount = true, true
 }
 
 // exportImage needs that the caller may write the file: there is no vmimport role that writes it in its place. The id in the object's
@@ -135,6 +136,7 @@ func exportImage(r *request, in *sdk.ExportImageInput) {
 	to := valueOf(in.S3ExportLocation)
 	name := aws.ToString(to.S3Prefix) + "export-ami-*." + strings.ToLower(string(in.DiskImageFormat))
 	r.needAction("s3:PutObject", r.needs.kind("s3", "object").object(r.env, aws.ToString(to.S3Bucket), name, ""))
+	r.out[len(r.out)-1].SameAccount = true
 	r.needTagging(in.TagSpecifications)
 }
 
