@@ -29,10 +29,8 @@ func statisticOf(name string) statistic {
 	if lower == "iqm" {
 		return trimmed("tm", bounds{low: 25, high: 75, percent: true})
 	}
-	if text, ok := strings.CutPrefix(lower, "p"); ok {
-		if p, err := strconv.ParseFloat(text, 64); err == nil && p >= 0 && p <= 100 {
-			return func(s points.Set) (float64, bool) { return percentile(s, p) }
-		}
+	if p, ok := percentileOf(name); ok {
+		return func(s points.Set) (float64, bool) { return percentile(s, p) }
 	}
 	for _, kind := range []string{"tm", "wm", "tc", "ts", "pr"} {
 		if text, ok := strings.CutPrefix(lower, kind); ok {
@@ -42,6 +40,13 @@ func statisticOf(name string) statistic {
 		}
 	}
 	return nil
+}
+
+// percentileOf parses a name such as p99.9.
+func percentileOf(name string) (float64, bool) {
+	text, ok := strings.CutPrefix(strings.ToLower(name), "p")
+	p, err := strconv.ParseFloat(text, 64)
+	return p, ok && err == nil && p >= 0 && p <= 100
 }
 
 // percentile returns the value below which p percent of the samples lie.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
 
 	"hive/awsd/protocol"
@@ -137,11 +138,35 @@ func (s *Service) verdict(ctx context.Context, x fsm.Alarm) (verdict, error) {
 	if err != nil || r.StatusCode == types.StatusCodePartialData { // too few nodes answer to tell
 		return verdict{}, err
 	}
+	if few, err := s.lowSampleCount(ctx, string(x.Account), d, end); few || err != nil {
+		return verdict{}, err
+	}
 	samples := make([]sample, len(r.Values))
 	for i, t := range r.Timestamps {
 		samples[i] = sample{t.Unix(), r.Values[i]}
 	}
 	return judge(&d, samples, end, period), nil
+}
+
+// lowSampleCount reports whether an alarm on a percentile keeps its state because too few samples are behind it.
+// Source: "Percentile-based CloudWatch alarms and low data samples", CloudWatch User Guide.
+func (s *Service) lowSampleCount(ctx context.Context, account string, d definition, end int64) (bool, error) {
+	p, ok := percentileOf(aws.ToString(d.ExtendedStatistic))
+	if !ok || p == 0 || p == 100 || aws.ToString(d.EvaluateLowSampleCountPercentile) != "ignore" {
+		return false, nil
+	}
+	d.Statistic, d.ExtendedStatistic = types.StatisticSampleCount, nil
+	queries, err := queriesOf(&d)
+	if err != nil {
+		return false, err
+	}
+	window := span{from: end - int64(*d.Period)*int64(*d.EvaluationPeriods), to: end}
+	counts, err := s.alarmSeries(ctx, account, queries, window)
+	total := 0.0
+	for _, n := range counts.Values {
+		total += n
+	}
+	return total > 0 && total < 1000/min(p, 100-p), err // without any sample, TreatMissingData decides
 }
 
 // alarmSeries evaluates the one time series that an alarm watches.

@@ -78,3 +78,26 @@ func TestABrokenAlarmAffectsNoOther(t *testing.T) {
 		}
 	})
 }
+
+func TestAPercentileAlarmCanIgnoreLowSampleCounts(t *testing.T) {
+	r := newRig(t)
+	for _, mode := range []string{"evaluate", "ignore"} {
+		in := few(mode)
+		in.Statistic, in.ExtendedStatistic, in.EvaluateLowSampleCountPercentile = "", aws.String("p50"), &mode
+		in.EvaluationPeriods, in.DatapointsToAlarm = aws.Int32(30), aws.Int32(1)
+		if _, err := r.alice.PutMetricAlarm(t.Context(), in); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check := func(name, want string) {
+		t.Helper()
+		if got := r.alarm(name).StateValue; string(got) != want {
+			t.Errorf("%s is %s, want %s", name, got, want)
+		}
+	}
+	r.wait(19, 1) // the median needs 20 samples
+	check("evaluate", stateAlarm)
+	check("ignore", stateUnknown)
+	r.wait(1, 1)
+	check("ignore", stateAlarm)
+}
