@@ -11,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"time"
 
 	"filippo.io/age"
 
@@ -45,11 +46,19 @@ func Choose(ctx context.Context, from Store, name string) (*Manifest, error) {
 		return nil, err
 	}
 	for _, b := range slices.Backward(all) {
-		if b.Manifest != nil || b.Err != nil {
+		if b.Err != nil || b.Manifest != nil && !misdated(b.Manifest, all) {
 			return b.Manifest, b.Err
 		}
 	}
 	return nil, fmt.Errorf("%w in %s", ErrNone, from)
+}
+
+// misdated reports whether a backup only seems to be the newest because the cluster's clocks were ahead. Neither sign
+// is enough alone: this host's clock may be behind, and a recovery can take the log index back.
+func misdated(m *Manifest, all []Found) bool {
+	return m.Created.After(time.Now()) && slices.ContainsFunc(all, func(b Found) bool {
+		return b.Manifest != nil && b.of(m.Cluster) && b.Manifest.Parts[0].Index > m.Parts[0].Index
+	})
 }
 
 // Open opens a backup with its key. name may be Latest.

@@ -19,6 +19,7 @@ import (
 	rbintypes "github.com/aws/aws-sdk-go-v2/service/rbin/types"
 
 	"hive/internal/admin"
+	"hive/internal/backup"
 	"hive/internal/awscall"
 	"hive/internal/diagnosis"
 	"hive/internal/node"
@@ -177,6 +178,8 @@ func TestABackupFromTheFutureNeitherStopsNorDisplacesScheduledOnes(t *testing.T)
 			name = s.Backup.Last
 			return time.Now().Add(ahead).Sub(s.Backup.Done).Abs() < time.Hour
 		})
-		openBackup(t, dir, name, key)
+		if got := openBackup(t, dir, backup.Latest, key); got.Name != name {
+			t.Errorf("a restore would take %s, want %s", got.Name, name)
+		}
 	}
 }
