@@ -69,7 +69,11 @@ func TestADevelopmentCluster(t *testing.T) {
 		"$HIVE" dev stop
 		"$HIVE" dev start
 		"$HIVE" aws --node node1 s3 cp s3://dev/hello - >"$OUT/hello"
-		"$HIVE" dev logs node1 >"$OUT/log"`)
+		"$HIVE" dev logs node1 >"$OUT/log"
+		"$HIVE" node remove node1 --yes --force --hive-dir "$HIVE_DEV_DIR/node2"
+		timeout 60 sh -c 'until grep -q superseded "$HIVE_DEV_DIR/node1/node.json"; do sleep 0.2; done'
+		"$HIVE" dev stop
+		"$HIVE" dev start | grep '2 nodes ready'`)
 	must(t, err)
 	var started struct{ Seconds float64 }
 	readJSON(t, dir+"/start.json", &started)

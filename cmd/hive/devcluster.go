@@ -109,6 +109,14 @@ func (cl *devCluster) all() []devNode {
 	return nodes
 }
 
+// members returns the nodes that were not removed from the cluster.
+func (cl *devCluster) members() []devNode {
+	return slices.DeleteFunc(cl.all(), func(n devNode) bool {
+		cfg, err := node.Dir(n.dir).LoadConfig()
+		return err == nil && cfg.Superseded != ""
+	})
+}
+
 // named returns the node for node2, n-node2 or 2.
 func (cl *devCluster) named(arg string) (devNode, error) {
 	digits := strings.TrimPrefix(strings.TrimPrefix(arg, "n-"), "node")

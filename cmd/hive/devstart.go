@@ -66,7 +66,11 @@ func runDevStart(c *cli.Context, o devStartOptions) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(c.Context, o.timeout)
 	defer cancel()
-	start := &devStart{cl: cl, opts: o, bar: out.progress(cl.Nodes)}
+	nodes := cl.members()
+	if len(nodes) == 0 {
+		return errors.New("all nodes were removed from the cluster: run `hive dev stop --delete` and start again")
+	}
+	start := &devStart{cl: cl, nodes: nodes, opts: o, bar: out.progress(len(nodes))}
 	err = start.run(ctx)
 	switch {
 	case c.Context.Err() != nil:
@@ -76,13 +80,13 @@ func runDevStart(c *cli.Context, o devStartOptions) error {
 	case err != nil:
 		return err
 	}
-	env, err := cl.env(cl.node(1))
+	env, err := cl.env(nodes[0])
 	if err != nil {
 		return err
 	}
-	answer := map[string]any{"dir": cl.dir, "nodes": cl.Nodes, "seconds": time.Since(began).Seconds(), "env": env.vars(), "pool": cl.Pool, "no_pool": start.noPool}
+	answer := map[string]any{"dir": cl.dir, "nodes": len(nodes), "seconds": time.Since(began).Seconds(), "env": env.vars(), "pool": cl.Pool, "no_pool": start.noPool}
 	return out.answer(answer, func(w io.Writer) {
-		fmt.Fprintf(w, "%s ready in %.1f s, in %s\n", words.Plural(cl.Nodes, "node"), time.Since(began).Seconds(), cl.dir)
+		fmt.Fprintf(w, "%s ready in %.1f s, in %s\n", words.Plural(len(nodes), "node"), time.Since(began).Seconds(), cl.dir)
 		if start.noPool != "" {
 			fmt.Fprintf(w, "Instances get no public addresses: %s\n", start.noPool)
 		} else {
@@ -101,7 +105,7 @@ Look at it:
   hive status --hive-dir %[2]s
 Stop it:
   hive dev stop%[1]s
-`, dir, shellQuote(cl.node(1).dir))
+`, dir, shellQuote(nodes[0].dir))
 	})
 }
 
@@ -139,9 +143,10 @@ func openDev(c *cli.Context, o devStartOptions) (*devCluster, error) {
 
 // devStart is one run of `hive dev start`.
 type devStart struct {
-	cl   *devCluster
-	opts devStartOptions
-	bar  *progress
+	cl    *devCluster
+	nodes []devNode
+	opts  devStartOptions
+	bar   *progress
 
 	host   node.Limits
 	noPool string // why instances get no public addresses
@@ -149,7 +154,7 @@ type devStart struct {
 
 func (s *devStart) run(ctx context.Context) error {
 	defer s.bar.close()
-	first := s.cl.node(1)
+	first := s.nodes[0]
 	var err error
 	if s.host, err = node.HostLimits(); err != nil {
 		return err
@@ -165,13 +170,13 @@ func (s *devStart) run(ctx context.Context) error {
 	if err != nil && !formed {
 		return errors.Join(err, s.cl.forget())
 	}
-	s.bar.show(0, "starting %s", words.Plural(s.cl.Nodes, "node"))
-	daemons := make([]*daemon, s.cl.Nodes)
+	s.bar.show(0, "starting %s", words.Plural(len(s.nodes), "node"))
+	daemons := make([]*daemon, len(s.nodes))
 	if daemons[0], err = startDevNode(first); err != nil {
 		return err
 	}
 	var g errgroup.Group
-	for i, n := range s.cl.all()[1:] {
+	for i, n := range s.nodes[1:] {
 		g.Go(func() (err error) {
 			if !formed && !n.made() {
 				err = s.join(ctx, daemons[0], n, made.Token)
