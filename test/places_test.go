@@ -44,13 +44,7 @@ func TestEveryObjectSurvivesTheNextLossOnceARemovedNodeIsReplaced(t *testing.T) 
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *rig.Node) bool { return n == gone })
 	l.progress(t, 60)
 	l.stop()
-	waitFor(t, "the new node to have its shards", func() error {
-		s, err := c.Nodes[0].Status(t.Context())
-		if err == nil && (s.Places.Vacant+s.Places.Filling > 0 || s.Repair.Owed > 0) {
-			err = fmt.Errorf("%+v, %+v", *s.Places, s.Repair)
-		}
-		return err
-	})
+	awaitFilled(t, c)
 	must(t, c.Voters(soon(t)))
 	for i, lost := range c.Nodes {
 		must(t, lost.Kill())
@@ -129,13 +123,7 @@ func TestOneNodeBecomesThreeAndFive(t *testing.T) {
 		}
 		mustHive(t, "placement", "grow", "--yes", "--hive-dir", first)
 		l.progress(t, 60)
-		waitFor(t, "the objects to have their shards", func() error {
-			s, err := c.Nodes[0].Status(t.Context())
-			if err == nil && (s.Places.Vacant+s.Places.Filling > 0 || s.Repair.Owed > 0) {
-				err = fmt.Errorf("%+v, %+v", *s.Places, s.Repair)
-			}
-			return err
-		})
+		awaitFilled(t, c)
 		must(t, c.Voters(soon(t)))
 		must(t, c.Repaired(soon(t)))
 	}
@@ -149,6 +137,19 @@ func TestOneNodeBecomesThreeAndFive(t *testing.T) {
 		must(t, two.Start())
 		must(t, c.Ready(soon(t)))
 	}
+}
+
+// awaitFilled waits until every place has a node, and every node its shards.
+func awaitFilled(t *testing.T, c *rig.Cluster) {
+	t.Helper()
+	waitFor(t, "all places to be filled", func() error {
+		s, err := c.Nodes[0].Status(t.Context())
+		// A status has no places if reading the state took more than a second.
+		if err == nil && (s.Places == nil || s.Places.Vacant+s.Places.Filling > 0 || s.Repair.Owed > 0) {
+			err = fmt.Errorf("%+v, %+v, %v", s.Places, s.Repair, s.Warnings)
+		}
+		return err
+	})
 }
 
 // add lets n nodes join.

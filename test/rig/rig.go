@@ -253,6 +253,9 @@ func (c *Cluster) Repaired(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", n.Name, err)
 			}
+			if len(s.Members) == 0 { // its counts are zero too
+				return fmt.Errorf("%s has not read its state: %v", n.Name, s.Warnings)
+			}
 			if s.Repair.Rotten > 0 {
 				if err := n.Admin().Do(ctx, "POST", "/v1/scrub", nil, new(admin.Scrub)); err != nil {
 					return fmt.Errorf("scrub of %s: %w", n.Name, err)
