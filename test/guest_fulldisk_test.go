@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/internal/admin"
 	"hive/test/rig"
 )
 
@@ -30,7 +32,7 @@ const smallDisk = 400 << 20
 // must succeed.
 func TestOneGuestCannotFillTheDisks(t *testing.T) {
 	t.Parallel()
-	l := newSmallLab(t)
+	l := newSmallLab(t, 3)
 	file := filepath.Join(l.dir, "empty.raw")
 	must(t, os.WriteFile(file, emptyDisk(), 0o600))
 	image := l.importImage(t, l.Nodes[0], file, "empty", "legacy-bios")
@@ -81,14 +83,40 @@ func TestOneGuestCannotFillTheDisks(t *testing.T) {
 	awsCLI(t, l.Nodes[2], l.k, "ec2", "delete-volume", "--volume-id", big)
 }
 
-// newSmallLab forms a lab whose nodes have separate small disks.
-func newSmallLab(t *testing.T) *lab {
+func TestANodeGetsLogReplicasOnceItHasSpaceAgain(t *testing.T) {
+	t.Parallel()
+	l := newSmallLab(t, 1)
+	_, err := l.via(1).CreateVolume(soon(t), &ec2.CreateVolumeInput{
+		AvailabilityZone: aws.String(rig.Region + "a"), Size: aws.Int32(1),
+	})
+	must(t, err)
+	filler := filepath.Join(l.dir, "2", "filler")
+	_, err = command(t, nil, "fallocate", "--length", fmt.Sprint(smallDisk*9/10), filler)
+	must(t, err)
+	add(t, l.Cluster, 1)
+	await := func(what string, want *admin.VolumeLogs) {
+		waitFor(t, what, func() error {
+			s, err := l.Nodes[0].Status(t.Context())
+			if err == nil && (len(s.Members) == 0 || !reflect.DeepEqual(s.VolumeLogs, want)) {
+				err = fmt.Errorf("%+v", s.VolumeLogs)
+			}
+			return err
+		})
+	}
+	must(t, l.Voters(soon(t)))
+	await("the new node to count as full", &admin.VolumeLogs{Lacking: 1, Homeless: 1})
+	must(t, os.Remove(filler))
+	await("the second replica", nil)
+}
+
+// newSmallLab forms a lab whose nodes, up to three, have separate small disks.
+func newSmallLab(t *testing.T, nodes int) *lab {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("NOT RUN: guests and small disks need root")
 	}
 	l := &lab{}
-	l.Cluster = form(t, 3, func(o *rig.Options) {
+	l.Cluster = form(t, nodes, func(o *rig.Options) {
 		o.Zones = 1
 		l.dir = o.Dir
 		for i := range 3 {

@@ -78,9 +78,10 @@ func (n *Node) planLogs(ctx context.Context) (care ebs.LogCare, err error) {
 		return nil
 	}
 	if err := n.control.View(look); err != nil || !n.control.IsLeader() {
+		n.logs.setFull(nil) // nothing would refresh it
 		return ebs.LogCare{}, err
 	}
-	if len(plans) == 0 {
+	if len(plans) == 0 && care.Homeless == 0 { // a node that was full or silent may have space by now
 		return care, nil
 	}
 	if err := n.askRoom(ctx); err != nil {
@@ -155,10 +156,14 @@ func (n *Node) askRoom(ctx context.Context) error {
 		})
 	}
 	all.Wait()
-	n.logs.mu.Lock()
-	defer n.logs.mu.Unlock()
-	n.logs.full = full
+	n.logs.setFull(full)
 	return nil
+}
+
+func (h *logHosts) setFull(full map[fsm.NodeID]bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.full = full
 }
 
 // hasRoom reports whether a node can take another log. It must have told of its disk, and the disk must not be full, fail or hang.
