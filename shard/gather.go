@@ -456,5 +456,8 @@ func (g *gatherer) lost(have int) error {
 	default:
 		cause = ErrLost
 	}
-	return fmt.Errorf("blob %v, %d of %d shards: %w: %w", g.ref.ID, have, g.shape.k, cause, errors.Join(g.failures...))
+	if len(g.failures) > 0 { // a vacant place has no node that could fail
+		cause = fmt.Errorf("%w: %w", cause, errors.Join(g.failures...))
+	}
+	return fmt.Errorf("blob %v, %d of %d shards: %w", g.ref.ID, have, g.shape.k, cause)
 }
