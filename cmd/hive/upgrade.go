@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -200,20 +199,17 @@ func runUpgrade(c *cli.Context, o upgradeOptions) error {
 	if err != nil {
 		return err
 	}
-	u := &upgrade{client: d, with: o.with, log: c.App.ErrWriter, dead: p.Dead, bar: out.progress(len(p.Steps))}
-	defer u.bar.close()
-	for i, s := range p.Steps {
-		ctx, cancel := context.WithTimeout(c.Context, o.timeout)
-		err := u.step(ctx, i, s)
-		cancel()
-		if err != nil {
-			return fmt.Errorf("the upgrade stopped at %s (%s of %d done): %w; mend that, and run the command again",
-				s.Node, words.Plural(i, "node"), len(p.Steps), err)
+	for returned := true; returned; {
+		u := &upgrade{client: d, with: o.with, log: c.App.ErrWriter, dead: p.Dead, bar: out.progress(len(p.Steps))}
+		if err := u.run(c.Context, p.Steps, o.timeout); err != nil {
+			return err
 		}
-	}
-	u.bar.close()
-	if p, err = planUpgrade(c, o); err != nil {
-		return err
+		if p, err = planUpgrade(c, o); err != nil {
+			return err
+		}
+		// A node that was left out as dead may be back with the old version.
+		returned = p.Refused == "" &&
+			slices.ContainsFunc(p.Steps, func(s upgradeStep) bool { return slices.Contains(u.dead, s.Node) })
 	}
 	return out.answer(p, p.print)
 }

@@ -29,6 +29,21 @@ type upgrade struct {
 // upgradePause is the time between two looks at the cluster.
 const upgradePause = 500 * time.Millisecond
 
+// run takes the steps in order, each within timeout.
+func (u *upgrade) run(ctx context.Context, steps []upgradeStep, timeout time.Duration) error {
+	defer u.bar.close()
+	for i, s := range steps {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		err := u.step(ctx, i, s)
+		cancel()
+		if err != nil {
+			return fmt.Errorf("the upgrade stopped at %s (%s of %d done): %w; fix that, and run the command again",
+				s.Node, words.Plural(i, "node"), len(steps), err)
+		}
+	}
+	return nil
+}
+
 // step restarts a node, and returns once the cluster is healthy with it.
 func (u *upgrade) step(ctx context.Context, done int, s upgradeStep) error {
 	if err := u.await(ctx, func(why string) { u.bar.show(done, "before %s: %s", s.Node, why) }, fsm.NodeID("")); err != nil {
