@@ -73,6 +73,10 @@ Examples:
 				if made.Blobs > 0 {
 					fmt.Fprintf(w, "It names %s of objects and volumes.\n", words.Plural(made.Blobs, "blob"))
 				}
+				if made.Missing > 0 {
+					fmt.Fprintf(w, "It lacks %s, lost or deleted meanwhile: `hive unreadable` names what is lost.\n",
+						words.Plural(made.Missing, "blob"))
+				}
 				for _, v := range made.Late {
 					fmt.Fprintf(w, "%s is saved as it was at an earlier checkpoint: %s.\n", v.Volume, v.Cause)
 				}

@@ -68,7 +68,11 @@ Examples:
 
 func showVerified(w io.Writer, v verified) {
 	if v.Opened {
-		fmt.Fprintf(w, "%s: good (%s). It has %s.\n", v.Name, words.Size(v.Size), contentText(*v.Content))
+		verdict := "good"
+		if v.Data != nil && v.Data.BadAll > 0 {
+			verdict = "incomplete"
+		}
+		fmt.Fprintf(w, "%s: %s (%s). It has %s.\n", v.Name, verdict, words.Size(v.Size), contentText(*v.Content))
 	} else {
 		fmt.Fprintf(w, "%s: all files are as they were written (%s). Give --key to restore the states too.\n", v.Name, words.Size(v.Size))
 	}
