@@ -72,6 +72,8 @@ type combined struct {
 	guest   *instance
 	drill   drill
 
+	freeDisk func() error // ends a full disk, also if called again; nil without one
+
 	// writes is held for reading during each write of the workload. It also guards the addresses of the nodes.
 	writes sync.RWMutex
 	paused bool // guarded by writes

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"hive/test/rig"
@@ -66,7 +68,8 @@ func (c *combined) fillDisk(ctx context.Context, i int) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
-	return free, awaitStatus(ctx, "disk of n-"+n.Name+" is (nearly )?full", c.home)
+	c.freeDisk = sync.OnceValue(free)
+	return c.freeDisk, awaitStatus(ctx, "disk of n-"+n.Name+" is (nearly )?full", c.home)
 }
 
 // partition cuts a node off from all others, whatever their addresses are. Clients still reach it.
@@ -101,12 +104,21 @@ func (c *combined) loseMajority(ctx context.Context, _ int) (func() error, error
 	if err := awaitStatus(ctx, "No leader", c.home); err != nil {
 		return nil, err
 	}
-	if err := poll(ctx, "the recovery", func() error { return c.hive(ctx, "recover", "--yes") }); err != nil {
+	if err := poll(ctx, "the recovery", func() error { return c.recoverQuorum(ctx) }); err != nil {
 		return nil, err
 	}
 	c.say("recovered")
 	c.betweenWrites(func() { c.paused = false })
 	return func() error { return c.bringBack(ctx, lost) }, awaitStatus(ctx, "vacant", c.home)
+}
+
+// recoverQuorum runs `hive recover`. If that is refused for a full disk, it frees space for the next attempt.
+func (c *combined) recoverQuorum(ctx context.Context) error {
+	err := c.hive(ctx, "recover", "--yes")
+	if err != nil && c.freeDisk != nil && strings.Contains(err.Error(), "no space left") {
+		return errors.Join(err, c.freeDisk())
+	}
+	return err
 }
 
 // bringBack starts the superseded nodes, which are a majority of the old members. They must stop, and then join again.

@@ -34,7 +34,7 @@ func (c *combined) createBackupKey(ctx context.Context) error {
 	return errors.Join(os.WriteFile(c.path("backup.key"), key, 0o600), os.Mkdir(c.path("backups"), 0o700))
 }
 
-// backUp creates a backup. One that is reported as written must be whole.
+// backUp creates a backup. It must be whole, unless it reports blobs that a recovery has lost.
 func (c *combined) backUp(ctx context.Context) error {
 	out, err := c.home.Command(ctx, "backup", "create", "--data", "--to", c.path("backups"), "--output", "json")
 	if err != nil {
@@ -42,6 +42,9 @@ func (c *combined) backUp(ctx context.Context) error {
 	}
 	var made admin.Backup
 	if err = json.Unmarshal(out, &made); err == nil {
+		if made.Missing > 0 && c.has("recover") {
+			return fmt.Errorf("%s lacks %d blobs", made.Name, made.Missing)
+		}
 		err = c.hive(ctx, "backup", "verify", "--data", "--from", c.path("backups"), "--key", c.path("backup.key"), made.Name)
 	}
 	if err != nil {
@@ -154,5 +157,13 @@ func (c *combined) installNew(ctx context.Context) error {
 }
 
 func (c *combined) upgrade(ctx context.Context) error {
-	return c.hive(ctx, "upgrade", "apply", "--yes")
+	out, err := c.home.Command(ctx, "upgrade", "apply", "--yes", "--output", "json")
+	if err != nil {
+		return err
+	}
+	var plan struct{ Dead []string }
+	if err := json.Unmarshal(out, &plan); err != nil || len(plan.Dead) == 0 {
+		return err
+	}
+	return fmt.Errorf("it has left out %v", plan.Dead)
 }
