@@ -73,6 +73,7 @@ type combined struct {
 	drill   drill
 
 	freeDisk func() error // ends a full disk, also if called again; nil without one
+	lasting  string       // pattern of a problem that rightly outlasts the run
 
 	// writes is held for reading during each write of the workload. It also guards the addresses of the nodes.
 	writes sync.RWMutex
@@ -275,7 +276,7 @@ func awaitStatus(ctx context.Context, pattern string, nodes ...*rig.Node) error 
 
 // verify takes "Nothing is wrong" at its word: from then on, objects are read and written without retries.
 func (c *combined) verify(ctx context.Context) error {
-	if err := awaitStatus(ctx, "^$", c.cluster.Nodes...); err != nil {
+	if err := awaitStatus(ctx, "^("+c.lasting+")?$", c.cluster.Nodes...); err != nil {
 		return err
 	}
 	c.say("status reports no problem")

@@ -18,6 +18,10 @@ import (
 func (c *combined) skewClock(ctx context.Context, i int) (func() error, error) {
 	n, days := c.cluster.Nodes[i], []time.Duration{100, 400, -100}[c.rand.IntN(3)]
 	c.say("the clock of %s is off by %d days", n.Name, days)
+	if n == c.home && days < 0 && c.has("recover") {
+		// The only survivor's clock becomes the cluster time. So its correction is a jump, which holds expiry for an hour.
+		c.lasting = `The cluster time jumped forward by 100 days[^.]*\.`
+	}
 	set := func(skew time.Duration) error {
 		// The file is a link to another disk, because the node's own may be full when the clock is corrected.
 		return os.WriteFile(c.path("clock-skew"), []byte(skew.String()), 0o600)
