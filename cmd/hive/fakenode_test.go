@@ -76,6 +76,7 @@ var fakeAnswers = map[string]func() any{
 	"GET /v1/backup":           func() any { return new(admin.BackupPlan) },
 	"PUT /v1/backup":           func() any { return new(admin.BackupPlan) },
 	"PUT /v1/backup/recipient": func() any { return new(admin.BackupRecipient) },
+	"POST /v1/backups":         func() any { return new(admin.Progress) },
 	"POST /v1/backup/log":      func() any { return new(struct{}) },
 
 	"GET /v1/network/pools":    func() any { return new([]admin.AddressPool) },
