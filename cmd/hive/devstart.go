@@ -270,7 +270,9 @@ func led(s admin.Status) bool {
 
 // serves tells whether a node is part of the formed cluster and answers AWS clients.
 func serves(s admin.Status) bool {
-	return led(s) && acknowledgedBy(s, s.Node) && diagnosis.FormationOf(s).Complete() && slices.Contains(s.Serving, "api")
+	f := diagnosis.FormationOf(s) // its target does not count, because nodes may have been removed since
+	return led(s) && acknowledgedBy(s, s.Node) && f.Formed && f.Acknowledged >= f.Joined &&
+		slices.Contains(s.Serving, "api")
 }
 
 // awaitVoters waits until a new cluster can lose any one of its nodes. At first only the first node is a voter.
