@@ -123,7 +123,7 @@ nightly:
 	go run ./test/run -only=fuzz -fuzzruns=200000
 	go test -count=1 -tags=nightly -run='^(TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved|TestAClientOfAStickyGroupKeepsItsTarget|TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo|TestBothEndsLearnThatAConnectionHasEnded)$$' -v ./net/dataplane
 	go test -count=1 -tags=nightly -run='^TestColdObjectsComeBackFromABackup$$' ./internal/node
-	go test -count=1 -tags=nightly -timeout=5h -run='^(TestADatabaseLosesNothingInAHundredLosses|TestGuestsShareAVolumeThroughFaults|TestGuestsOutliveTheControlPlane|TestACloudInitGuest|TestAnARMGuestHasAWholeLife|TestAGuestKeepsItsTPMAndItsSecureBoot|TestDevicesGoToGuestsOfAnEmulatedHost|TestThePackageRunsANodeUnderSystemd|TestMachinesWithThePackageFormAClusterAndReboot|TestAnInstalledProgramDoesItsJobElsewhere|TestTheRPMForARMServesObjects|TestTenNodesThroughTheirYears)$$' -v ./test
+	go test -count=1 -tags=nightly -timeout=5h -run='^(TestADatabaseLosesNothingInAHundredLosses|TestGuestsShareAVolumeThroughFaults|TestGuestsOutliveTheControlPlane|TestAGuestOfTwoVotersIsNeverFenced|TestACloudInitGuest|TestAnARMGuestHasAWholeLife|TestAGuestKeepsItsTPMAndItsSecureBoot|TestDevicesGoToGuestsOfAnEmulatedHost|TestThePackageRunsANodeUnderSystemd|TestMachinesWithThePackageFormAClusterAndReboot|TestAnInstalledProgramDoesItsJobElsewhere|TestTheRPMForARMServesObjects|TestTenNodesThroughTheirYears)$$' -v ./test
 
 PREFIX ?= /usr/local
 DESTDIR ?=

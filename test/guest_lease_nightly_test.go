@@ -24,7 +24,7 @@ import (
 	"hive/test/rig"
 )
 
-// leaseLab has five nodes in network namespaces, and one guest that keeps sending over two TCP connections.
+// leaseLab has nodes in network namespaces, and one guest that keeps sending over two TCP connections.
 type leaseLab struct {
 	*lab
 	net           *network
@@ -36,7 +36,7 @@ type leaseLab struct {
 
 // TestGuestsOutliveTheControlPlane lets time pass on purpose: leases end by time.
 func TestGuestsOutliveTheControlPlane(t *testing.T) {
-	l := newLeaseLab(t)
+	l := newLeaseLab(t, 5)
 	for _, part := range []struct {
 		name string
 		run  func(*testing.T)
@@ -54,9 +54,22 @@ func TestGuestsOutliveTheControlPlane(t *testing.T) {
 	l.endLast(t, l.id)
 }
 
-func newLeaseLab(t *testing.T) *leaseLab {
-	l := &leaseLab{net: newNetwork(t, 5)}
-	l.lab = newLab(t, 5, l.net.options, func(o *rig.Options) {
+// TestAGuestOfTwoVotersIsNeverFenced cuts off a node without which the other has no majority to restart its guest.
+func TestAGuestOfTwoVotersIsNeverFenced(t *testing.T) {
+	l := newLeaseLab(t, 2)
+	l.net.isolate(index(l.Cluster, l.host))
+	l.flows(t, 4*fsm.LeaseTime, l.packets)
+	l.net.heal(index(l.Cluster, l.host))
+	must(t, l.Ready(soon(t)))
+	l.system(t, types.SummaryStatusOk)
+	l.waitSh(t, l.id, "its disk", "sync")
+	l.flows(t, 2*fsm.LeaseTime, l.packets, l.disk)
+	l.endLast(t, l.id)
+}
+
+func newLeaseLab(t *testing.T, nodes int) *leaseLab {
+	l := &leaseLab{net: newNetwork(t, nodes)}
+	l.lab = newLab(t, nodes, l.net.options, func(o *rig.Options) {
 		// With `ip netns exec`, the namespaces of VPCs would be hidden from the next daemon.
 		o.Zones, o.Wrap = 1, func(i int) []string { return []string{"nsenter", "--net=/run/netns/" + l.net.ns(i)} }
 	})
