@@ -19,8 +19,8 @@ import (
 	rbintypes "github.com/aws/aws-sdk-go-v2/service/rbin/types"
 
 	"hive/internal/admin"
-	"hive/internal/backup"
 	"hive/internal/awscall"
+	"hive/internal/backup"
 	"hive/internal/diagnosis"
 	"hive/internal/node"
 	"hive/internal/testcluster"
