@@ -199,17 +199,15 @@ func runUpgrade(c *cli.Context, o upgradeOptions) error {
 	if err != nil {
 		return err
 	}
-	for returned := true; returned; {
-		u := &upgrade{client: d, with: o.with, log: c.App.ErrWriter, dead: p.Dead, bar: out.progress(len(p.Steps))}
+	u := &upgrade{client: d, with: o.with, log: c.App.ErrWriter, dead: p.Dead}
+	for again := true; again; again = u.readmit(p) {
+		u.bar = out.progress(len(p.Steps))
 		if err := u.run(c.Context, p.Steps, o.timeout); err != nil {
 			return err
 		}
 		if p, err = planUpgrade(c, o); err != nil {
 			return err
 		}
-		// A node that was left out as dead may be back with the old version.
-		returned = p.Refused == "" &&
-			slices.ContainsFunc(p.Steps, func(s upgradeStep) bool { return slices.Contains(u.dead, s.Node) })
 	}
 	return out.answer(p, p.print)
 }

@@ -44,6 +44,14 @@ func (u *upgrade) run(ctx context.Context, steps []upgradeStep, timeout time.Dur
 	return nil
 }
 
+// readmit reports whether a later plan has steps for nodes that were left out as dead. A node that has died since
+// is not left out but waited for: the operator has not agreed to restarts without it.
+func (u *upgrade) readmit(p upgradePlan) bool {
+	returned := slices.ContainsFunc(p.Steps, func(s upgradeStep) bool { return slices.Contains(u.dead, s.Node) })
+	u.dead = slices.DeleteFunc(u.dead, func(n fsm.NodeID) bool { return !slices.Contains(p.Dead, n) })
+	return returned && p.Refused == ""
+}
+
 // step restarts a node, and returns once the cluster is healthy with it.
 func (u *upgrade) step(ctx context.Context, done int, s upgradeStep) error {
 	if err := u.await(ctx, func(why string) { u.bar.show(done, "before %s: %s", s.Node, why) }, fsm.NodeID("")); err != nil {
