@@ -4,9 +4,11 @@ package matrix
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"image/jpeg"
 	"maps"
 	"net/url"
 	"regexp"
@@ -52,7 +54,8 @@ func (c comparing) compare(ctx context.Context, call compat.Call) error {
 	var errs []error
 	for i := 1; i < len(c); i++ {
 		for _, path := range differences(all[0], all[i], all[len(c)]) {
-			if alternating[call.Op+path] && all[0][path] != "" && all[i][path] != "" {
+			// Screenshots alternate, so equal reads before and after do not prove that the screen stood still.
+			if call.Op+path == "GetConsoleScreenshot.ImageData" && isJPEG(all[0][path]) && isJPEG(all[i][path]) {
 				continue
 			}
 			if !customized[c[i].name+" "+call.Op+path] {
@@ -64,10 +67,10 @@ func (c comparing) compare(ctx context.Context, call compat.Call) error {
 	return errors.Join(errs...)
 }
 
-// alternating lists the members that keep returning to earlier values, so that equal reads before and after prove
-// nothing. They only have to be present.
-var alternating = map[string]bool{
-	"GetConsoleScreenshot.ImageData": true, // the cursor blinks
+// isJPEG reports whether a text is a complete JPEG image in base64.
+func isJPEG(text string) bool {
+	_, err := jpeg.Decode(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text)))
+	return err == nil
 }
 
 // customized lists the members that a client changes on purpose.
