@@ -19,7 +19,7 @@ help:
 	@echo "make compile   compile everything as the tests need it"
 	@echo "make quick     check what differs from the branch main, in a minute or two; BASE=... names another branch"
 	@echo "make build     write bin/hive, with the web console if Node.js is there or it is built already"
-	@echo "make console   build the web console into console/dist"
+	@echo "make console   build the web console into node/console/dist"
 	@echo "make race      every Go test under the race detector"
 	@echo "make lint      formatting, vet, staticcheck, import rules, generated code, known vulnerabilities"
 	@echo "make generate  write the generated code and pages again"
@@ -39,11 +39,11 @@ FLAGS := -ldflags='-s -w'
 PROGRAM ?= bin/hive
 
 build:
-	@$(ROOMY) console/build.sh --if-possible
+	@$(ROOMY) node/console/build.sh --if-possible
 	$(ROOMY) packaging/go.sh build $(FLAGS) -o $(PROGRAM) ./cmd/hive
 
 console:
-	@console/build.sh
+	@node/console/build.sh
 
 # The man pages and completions come from the program's commands. This machine runs it, whatever machine the release is for.
 manual:
@@ -56,13 +56,13 @@ demo:
 
 test:
 	@test/scripts/install.sh test
-	@console/build.sh
+	@node/console/build.sh
 	@go run ./test/run
 
 # What the tests need is compiled here, so a mistake shows before the first test runs.
 compile:
 	@test/scripts/install.sh test
-	@console/build.sh
+	@node/console/build.sh
 	@$(ROOMY) go run ./test/run -compile
 
 quick: BASE ?= main
@@ -122,7 +122,7 @@ nightly:
 	@test/scripts/install.sh guest-debian
 	go run ./test/run -only=fuzz -fuzzruns=200000
 	go test -count=1 -tags=nightly -run='^(TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved|TestAClientOfAStickyGroupKeepsItsTarget|TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo|TestBothEndsLearnThatAConnectionHasEnded)$$' -v ./net/dataplane
-	go test -count=1 -tags=nightly -run='^TestColdObjectsComeBackFromABackup$$' ./internal/node
+	go test -count=1 -tags=nightly -run='^TestColdObjectsComeBackFromABackup$$' ./node
 	go test -count=1 -tags=nightly -timeout=5h -run='^(TestADatabaseLosesNothingInAHundredLosses|TestGuestsShareAVolumeThroughFaults|TestGuestsOutliveTheControlPlane|TestAGuestOfTwoVotersIsNeverFenced|TestACloudInitGuest|TestAnARMGuestHasAWholeLife|TestAGuestKeepsItsTPMAndItsSecureBoot|TestDevicesGoToGuestsOfAnEmulatedHost|TestThePackageRunsANodeUnderSystemd|TestMachinesWithThePackageFormAClusterAndReboot|TestAnInstalledProgramDoesItsJobElsewhere|TestTheRPMForARMServesObjects|TestTenNodesThroughTheirYears)$$' -v ./test
 
 PREFIX ?= /usr/local

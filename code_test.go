@@ -54,7 +54,7 @@ var refusedCalls = []struct{ in, path, name, reason string }{
 	{"hive/fsm", "time", "Now", "the proposer chooses the time: Apply must give the same on every node"},
 	{"hive/fsm", "time", "Since", "the proposer chooses the time"},
 	{"hive/fsm", "os", "Getenv", "Apply must give the same on every node"},
-	{"hive/iam/policy", "time", "Now", "an evaluation is a function of its arguments"},
+	{"hive/awsd/auth/policy", "time", "Now", "an evaluation is a function of its arguments"},
 	{"hive/...", "context", "TODO", "a context is handed on"},
 	{"hive/...", "log", "Printf", "log/slog is handed in"},
 	{"hive/...", "log", "Println", "log/slog is handed in"},
@@ -114,11 +114,11 @@ func importNames(tree *ast.File) map[string]string {
 	return names
 }
 
-// TestContextsBeginOnlyAtTheEdge: a context made below cmd and internal/node is one that nobody can end.
+// TestContextsBeginOnlyAtTheEdge: a context made below cmd and node is one that nobody can end.
 func TestContextsBeginOnlyAtTheEdge(t *testing.T) {
 	for _, p := range packages(t) {
-		if strings.HasPrefix(p.ImportPath, "hive/cmd/") || p.ImportPath == "hive/internal/node" ||
-			strings.HasPrefix(p.ImportPath, "hive/test") || p.ImportPath == "hive/awsd/gen" || p.ImportPath == "hive/internal/testcluster" {
+		if strings.HasPrefix(p.ImportPath, "hive/cmd/") || p.ImportPath == "hive/node" ||
+			strings.HasPrefix(p.ImportPath, "hive/test") || p.ImportPath == "hive/awsd/gen" || p.ImportPath == "hive/node/testcluster" {
 			continue
 		}
 		for _, name := range p.GoFiles {

@@ -15,13 +15,13 @@ import (
 var unsupervised = []string{
 	// Fail-stop: the log, the storage engines, and the transport below them.
 	"hive/fsm/...", "hive/raftnode", "hive/shard", "hive/ebs/...", "hive/gossip/...", "hive/internal/vfs",
-	"hive/internal/peer",
+	"hive/node/peer",
 	// HTTP servers, which recover from each request's panic.
-	"hive/awsd/...", "hive/console", "hive/internal/admin/socket",
+	"hive/awsd/...", "hive/node/console", "hive/node/admin/socket",
 	// Primitives that evaluate no input.
 	"hive/internal/supervise", "hive/internal/tick", "hive/internal/carry", "hive/internal/quiet", "hive/s3/multimd5",
 	// Not part of the daemon.
-	"hive/cmd/...", "hive/test/...", "hive/internal/testcluster", "hive/internal/operator/operatortest",
+	"hive/cmd/...", "hive/test/...", "hive/node/testcluster", "hive/node/operator/operatortest",
 }
 
 // inspectSupervised visits the syntax of all other packages, except lines below a comment "Unsupervised: REASON".

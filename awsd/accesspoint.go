@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 )
 
 // A request names an access point of S3 in three ways in the place of a bucket:

@@ -15,9 +15,9 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hive/awsd/api/s3api"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/awsd/s3api"
-	"hive/iam/principal"
 )
 
 // fixed is an S3 whose every object is the same 4 KiB, so that a benchmark sees the front door alone.

@@ -10,9 +10,9 @@ import (
 	"reflect"
 	"strings"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/awsd/sigv4"
-	"hive/iam/principal"
 )
 
 // maxCall is the number of bytes of a call's input. Bodies of other requests have the same limit.

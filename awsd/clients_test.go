@@ -13,10 +13,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"hive/awsd/dlmapi"
+	"hive/awsd/api/dlmapi"
+	"hive/awsd/api/route53api"
+	"hive/awsd/api/s3api"
 	"hive/awsd/protocol"
-	"hive/awsd/route53api"
-	"hive/awsd/s3api"
 )
 
 // These tests send what other clients than the Go SDK do.

@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 	"hive/internal/metrics"
 	"hive/internal/pagetoken"
 	"hive/internal/seal"

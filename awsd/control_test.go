@@ -11,9 +11,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
 	"github.com/aws/aws-sdk-go-v2/service/s3control/types"
 
+	"hive/awsd/api/s3controlapi"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/awsd/s3controlapi"
-	"hive/iam/principal"
 )
 
 // labels is S3 Control with one resource, whose tags are what it was asked.

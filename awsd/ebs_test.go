@@ -17,9 +17,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ebs"
 	"github.com/aws/aws-sdk-go-v2/service/ebs/types"
 
-	"hive/awsd/ebsapi"
+	"hive/awsd/api/ebsapi"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 )
 
 // blocks keeps the last block that was put.

@@ -18,8 +18,8 @@ import (
 	"strings"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 	"hive/internal/metrics"
 	"hive/internal/trace"
 )

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"hive/iam/idtoken"
+	"hive/awsd/auth/idtoken"
 )
 
 // asksIssuer tells whether a request is for the keys of identity tokens. No bucket is called "-". If the host names a bucket, the path is

@@ -3,8 +3,8 @@ package awsd
 import (
 	"reflect"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 	"hive/internal/pagetoken"
 )
 

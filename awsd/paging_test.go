@@ -16,10 +16,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"hive/awsd/ec2api"
-	"hive/awsd/iamapi"
-	"hive/awsd/s3api"
-	"hive/iam/principal"
+	"hive/awsd/api/ec2api"
+	"hive/awsd/api/iamapi"
+	"hive/awsd/api/s3api"
+	"hive/awsd/auth/principal"
 	"hive/internal/seal"
 )
 

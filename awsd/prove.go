@@ -7,10 +7,10 @@ import (
 	"net/url"
 	"slices"
 
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/awsd/sigv4"
-	"hive/iam/access"
-	"hive/iam/principal"
 )
 
 // lookup calls Keys.Lookup and converts its errors to those of sigv4.

@@ -12,8 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
-	"hive/awsd/stsapi"
-	"hive/iam/principal"
+	"hive/awsd/api/stsapi"
+	"hive/awsd/auth/principal"
 )
 
 func TestTokenThatIsOverIsToldApartFromAWrongOne(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // placeHeader is the place of a signature that covers the headers below. A presigned URL does not, so its holder could add them.

@@ -28,14 +28,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go"
 
+	"hive/awsd/api/ec2api"
+	"hive/awsd/api/iamapi"
+	"hive/awsd/api/s3api"
+	"hive/awsd/api/stsapi"
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/principal"
 	"hive/awsd/catalogue/cataloguetest"
-	"hive/awsd/ec2api"
-	"hive/awsd/iamapi"
 	"hive/awsd/protocol"
-	"hive/awsd/s3api"
-	"hive/awsd/stsapi"
-	"hive/iam/access"
-	"hive/iam/principal"
 )
 
 const (

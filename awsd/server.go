@@ -11,9 +11,9 @@ import (
 	"net/http"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/awsd/sigv4"
-	"hive/iam/principal"
 )
 
 // Server answers AWS clients. It is safe for concurrent use.

@@ -24,8 +24,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
+	"hive/awsd/api/stsapi"
 	"hive/awsd/protocol"
-	"hive/awsd/stsapi"
 )
 
 func TestClientsOfEveryServiceShareOnePortInPlainAndTLS(t *testing.T) {

@@ -14,11 +14,11 @@ import (
 	tagging "github.com/aws/aws-sdk-go-v2/service/resourcegroupstaggingapi"
 	taggingtypes "github.com/aws/aws-sdk-go-v2/service/resourcegroupstaggingapi/types"
 
-	"hive/awsd/cloudtrailapi"
-	"hive/awsd/cloudwatchapi"
+	"hive/awsd/api/cloudtrailapi"
+	"hive/awsd/api/cloudwatchapi"
+	"hive/awsd/api/taggingapi"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/awsd/taggingapi"
-	"hive/iam/principal"
 )
 
 // tagged answers GetResources with three pages of one resource.

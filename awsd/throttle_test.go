@@ -13,14 +13,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
-	"hive/awsd/cloudtrailapi"
-	"hive/awsd/ebsapi"
-	"hive/awsd/ec2api"
-	"hive/awsd/iamapi"
+	"hive/awsd/api/cloudtrailapi"
+	"hive/awsd/api/ebsapi"
+	"hive/awsd/api/ec2api"
+	"hive/awsd/api/iamapi"
+	"hive/awsd/api/s3api"
+	"hive/awsd/api/stsapi"
+	"hive/awsd/api/taggingapi"
 	"hive/awsd/protocol"
-	"hive/awsd/s3api"
-	"hive/awsd/stsapi"
-	"hive/awsd/taggingapi"
 )
 
 // handTime is a clock that only the test moves.

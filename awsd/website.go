@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/awsd/sigv4"
-	"hive/iam/principal"
 )
 
 // The website of a bucket has a host of its own, BUCKET.s3-website.DOMAIN. It answers GET and HEAD without a signature, and errors are pages

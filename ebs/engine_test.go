@@ -16,7 +16,7 @@ import (
 
 	"hive/ebs/qlog"
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 	"hive/internal/vfs"
 )
 

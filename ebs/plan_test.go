@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 // planned has volumes on the given nodes, and returns the plans for them.

@@ -12,7 +12,7 @@ import (
 
 	"hive/ebs/qlog"
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 // world has volumes and snapshots together with their expected content.

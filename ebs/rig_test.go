@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 	"hive/internal/vfs"
 	"hive/shard"
 )

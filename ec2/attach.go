@@ -7,10 +7,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // AttachVolume gives a volume to an instance.

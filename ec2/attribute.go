@@ -13,11 +13,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/ec2/network"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 func textValue(s string) *types.AttributeValue {

@@ -9,11 +9,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/ec2/blockdevice"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // CreateImage makes an image of an instance: of snapshots of its volumes, all as after a loss of power at one moment.

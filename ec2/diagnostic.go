@@ -7,10 +7,10 @@ import (
 
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 func unanswered(id fsm.InstanceID) error {

@@ -19,12 +19,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ebs/types"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/ec2/blockdevice"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // BlockSize is the size in bytes of the blocks that the EBS direct APIs carry.

@@ -8,8 +8,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ebs"
 	"github.com/aws/aws-sdk-go-v2/service/ebs/types"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // mostCompared is how many blocks one request compares by their content: a page may be shorter than was asked for.

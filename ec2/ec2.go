@@ -14,11 +14,11 @@ import (
 	"slices"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/ec2/network"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Group is what this package needs of the control group.
@@ -158,7 +158,7 @@ type Config struct {
 	Stalled func(ctx context.Context) Stalled
 }
 
-// Service answers the operations of EC2: one method for each; see awsd/ec2api.
+// Service answers the operations of EC2: one method for each; see awsd/api/ec2api.
 type Service struct {
 	*base.Core
 	*network.Service

@@ -1,9 +1,9 @@
 package ec2
 
 import (
+	"hive/awsd/auth/principal"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Errand is what another service of Hive adds to a request for snapshots.

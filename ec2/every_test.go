@@ -19,14 +19,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"hive/awsd"
+	"hive/awsd/api/ec2api"
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/principal"
 	"hive/awsd/catalogue/cataloguetest"
-	"hive/awsd/ec2api"
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/iam/access"
-	"hive/iam/actions"
-	"hive/iam/principal"
+	"hive/service/iam/actions"
 )
 
 // operations are those that have a handler.

@@ -14,11 +14,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/iam/actions"
-	"hive/iam/principal"
+	"hive/service/iam/actions"
 )
 
 // storedFile is a file that was exported: its size, and the first byte of each block that is not empty.

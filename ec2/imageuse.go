@@ -7,9 +7,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 
+	"hive/awsd/auth/principal"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Limits of the time at which an image becomes deprecated. Source: EnableImageDeprecation, Amazon EC2 API Reference.

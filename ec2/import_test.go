@@ -17,11 +17,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/iam/actions"
-	"hive/iam/principal"
+	"hive/service/iam/actions"
 )
 
 // importRig is a storageRig whose node imports objects of one bucket, which hold raw disks.

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/ec2/blockdevice"
 	"hive/fsm"
-	"hive/iam/principal"
 	"hive/internal/gpt"
 	"hive/internal/supervise"
 	"hive/internal/tick"

@@ -9,11 +9,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/ec2/network"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // stateCodes are the numbers of an instance's states in EC2.

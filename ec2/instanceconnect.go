@@ -13,12 +13,12 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2instanceconnect"
 	"golang.org/x/crypto/ssh"
 
-	"hive/awsd/instanceconnectapi"
+	"hive/awsd/api/instanceconnectapi"
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 const (

@@ -14,13 +14,13 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"hive/awsd"
+	"hive/awsd/api/instanceconnectapi"
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/principal"
 	"hive/awsd/catalogue/cataloguetest"
-	"hive/awsd/instanceconnectapi"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/iam/access"
-	"hive/iam/actions"
-	"hive/iam/principal"
+	"hive/service/iam/actions"
 )
 
 const pushed = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ5RlDkp9nyUl9JE4aTlxcR3z7NtGT9Ol3QSNTiRkmCw"

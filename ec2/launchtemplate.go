@@ -9,11 +9,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Limits of launch templates. Source: "Launch template limits" in the Amazon EC2 User Guide, and DeleteLaunchTemplateVersions in the API

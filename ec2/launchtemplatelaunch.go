@@ -9,11 +9,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Tags of the instances that are launched from a launch template. Source: "Launch instances from a launch template", Amazon EC2 User Guide.

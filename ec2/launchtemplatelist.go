@@ -9,11 +9,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // templateLimits are the limits of MaxResults for launch templates and their versions.

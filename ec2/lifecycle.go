@@ -10,11 +10,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Reasons for which an instance changes its state at a caller's word, as EC2 gives them.

@@ -10,11 +10,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/ec2/network"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // maxTypePatterns is how many patterns AllowedInstanceTypes and ExcludedInstanceTypes can have. Source: InstanceRequirementsRequest, Amazon

@@ -21,7 +21,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/iam"
+	"hive/service/iam"
 )
 
 // entities is IAM over the same state.

@@ -12,8 +12,8 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/internal/keystore"
 	"hive/internal/seal"
+	"hive/service/kms/keystore"
 )
 
 // rig is the whole service behind the front door. Each node has 8 vCPUs and 8 GiB.

@@ -12,12 +12,12 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/ec2/network"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Limits of a launch.

@@ -11,11 +11,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // noVolume is the volume of a snapshot that was not made of one.

@@ -19,12 +19,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"hive/awsd"
+	"hive/awsd/api/ebsapi"
 	"hive/awsd/catalogue/cataloguetest"
-	"hive/awsd/ebsapi"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/iam/actions"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
+	"hive/service/iam/actions"
 )
 
 // memStorage is the volumes' engine in memory. Volumes have no content: only what is put by block has.

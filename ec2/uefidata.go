@@ -9,9 +9,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 
+	"hive/awsd/auth/principal"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 	"hive/internal/uefivars"
 )
 

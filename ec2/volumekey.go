@@ -9,10 +9,10 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Keys is the key store, as this package needs it.

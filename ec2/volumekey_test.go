@@ -12,10 +12,10 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/iam/principal"
-	"hive/internal/keystore"
+	"hive/service/kms/keystore"
 )
 
 // keyRig is the rig with keys of KMS, and an authorizer that refuses what is in denied.

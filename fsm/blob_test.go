@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 // owedGroup returns an empty index group.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 func wantRefusal(t *testing.T, g *fsmtest.Group, cmd fsm.Command, cause error) {

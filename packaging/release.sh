@@ -9,7 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 out=${1:?usage: release.sh DIR}
 read -ra archs <<<"${ARCHS:-amd64 arm64}"
 read -ra kinds <<<"${KINDS:-tar deb rpm sbom source}"
-version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' internal/node/node.go)
+version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' node/node.go)
 # All dates are the commit's, so that they do not depend on the day of the build.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
 export SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC
@@ -43,7 +43,7 @@ package() { # package KIND ARCH TREE
   tool nfpm package --config "$work/nfpm.yaml" --packager "$1" --target "$out/"
 }
 
-console/build.sh # a release has the web console
+node/console/build.sh # a release has the web console
 
 for arch in "${archs[@]}"; do
   echo "--- $arch"
@@ -74,7 +74,7 @@ if [[ " ${kinds[*]} " == *" source "* ]]; then
   name=hive-$version-source
   mkdir "$work/$name"
   git ls-files -z | xargs -0 cp --parents -t "$work/$name"
-  cp -r console/dist "$work/$name/console/"
+  cp -r node/console/dist "$work/$name/node/console/"
   tar --sort=name --owner=0 --group=0 --numeric-owner --format=gnu --mtime="@$SOURCE_DATE_EPOCH" -C "$work" -c "$name" | gzip -9n >"$out/$name.tar.gz"
 fi
 cp install.sh "$out/"

@@ -7,7 +7,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // GetBucketAccelerateConfiguration returns what a client has set, or nothing if acceleration was never set.

@@ -9,11 +9,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
 	control "github.com/aws/aws-sdk-go-v2/service/s3control/types"
 
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/policy"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/access"
-	"hive/iam/policy"
-	"hive/iam/principal"
 )
 
 // PutAccessPointPolicy replaces the policy of an access point. It applies on all nodes when the call returns.

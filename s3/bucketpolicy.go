@@ -9,11 +9,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/policy"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/access"
-	"hive/iam/policy"
-	"hive/iam/principal"
 )
 
 // maxPolicy is the maximum length of a bucket policy in bytes.

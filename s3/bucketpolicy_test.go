@@ -19,17 +19,17 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hive/awsd"
+	"hive/awsd/api/s3api"
+	"hive/awsd/api/s3controlapi"
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/principal"
 	"hive/awsd/catalogue/cataloguetest"
 	"hive/awsd/protocol"
-	"hive/awsd/s3api"
-	"hive/awsd/s3controlapi"
 	"hive/fsm"
-	"hive/iam"
-	"hive/iam/access"
-	"hive/iam/actions"
-	"hive/iam/principal"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 	"hive/internal/seal"
+	"hive/service/iam"
+	"hive/service/iam/actions"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
-	"hive/awsd/s3api"
+	"hive/awsd/api/s3api"
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // This file stores the configurations of buckets as their clients give them, so that they come back as they were told.

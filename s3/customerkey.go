@@ -8,7 +8,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 	"hive/internal/seal"
 )
 

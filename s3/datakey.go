@@ -10,8 +10,8 @@ import (
 	"io"
 	"strings"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 	"hive/internal/fastaes"
 	"hive/internal/seal"
 )

@@ -6,8 +6,8 @@ import (
 
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // DeleteBucket removes a bucket without objects and aborts its uploads. fsm.Gate lists the steps. A crash can interrupt

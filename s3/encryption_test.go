@@ -13,8 +13,8 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 var secure = &principal.Caller{Account: testAccount, ARN: "arn:aws:iam::123456789012:user/alice", Secure: true}

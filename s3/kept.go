@@ -6,7 +6,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // This file keeps configurations of which a bucket may have many, by their ids: analytics, metrics and intelligent tiering.

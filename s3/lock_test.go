@@ -9,7 +9,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 func (r *rig) lockedBucket(name string) {

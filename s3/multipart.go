@@ -14,9 +14,9 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 const (

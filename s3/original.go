@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"slices"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/principal"
 	"hive/internal/fastaes"
 )
 

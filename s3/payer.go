@@ -7,10 +7,10 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/awsd/api/s3api"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/awsd/s3api"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // GetBucketRequestPayment returns who pays for requests.

@@ -18,13 +18,13 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/catalogue/cataloguetest"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/principal"
-	"hive/internal/fsmtest"
-	"hive/internal/keystore"
+	"hive/fsm/fsmtest"
 	"hive/internal/seal"
+	"hive/service/kms/keystore"
 	"hive/shard"
 )
 

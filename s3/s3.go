@@ -17,10 +17,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hive/awsd/api/s3api"
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
-	"hive/awsd/s3api"
 	"hive/fsm"
-	"hive/iam/principal"
 	"hive/internal/supervise"
 	"hive/s3/multimd5"
 )
@@ -66,7 +66,7 @@ type Config struct {
 	MayUseKey func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
 }
 
-// Service implements the operations of S3. Its methods have their names; see awsd/s3api.
+// Service implements the operations of S3. Its methods have their names; see awsd/api/s3api.
 type Service struct {
 	cfg     Config
 	steps   operation.Steps // of decisions in the control group

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 	"hive/internal/vfs"
 	"hive/shard"
 )

@@ -5,7 +5,7 @@ import (
 
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // This file implements configurations that no bucket of Hive can have. A read returns the response of S3 for a bucket

@@ -10,8 +10,8 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/awsd/api/s3api"
 	"hive/awsd/protocol"
-	"hive/awsd/s3api"
 	"hive/fsm"
 )
 

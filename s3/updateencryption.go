@@ -10,8 +10,8 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // keyARNForm matches ARNs of KMS keys. Aliases are not accepted here. Source: "UpdateObjectEncryption", Amazon S3 API Reference, which has

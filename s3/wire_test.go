@@ -21,14 +21,14 @@ import (
 	"github.com/aws/smithy-go"
 
 	"hive/awsd"
+	"hive/awsd/api/s3api"
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/principal"
 	"hive/awsd/catalogue/cataloguetest"
 	"hive/awsd/protocol"
-	"hive/awsd/s3api"
 	"hive/fsm"
-	"hive/iam/access"
-	"hive/iam/actions"
-	"hive/iam/principal"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
+	"hive/service/iam/actions"
 )
 
 // twoUsers are keys of two accounts with all permissions. Carol, a user in alice's account, has none.

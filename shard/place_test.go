@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 func nodesIn(zones ...string) (out []Node) {

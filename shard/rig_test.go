@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 	"hive/internal/vfs"
 )
 

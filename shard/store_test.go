@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 	"hive/internal/vfs"
 )
 

@@ -18,7 +18,7 @@ import (
 // uses.
 const consolePool = "198.18.77.0/28"
 
-// TestTheWebConsoleInABrowser uses the web console of a real cluster with Chromium. The flows are in console/web/test. They keep pictures
+// TestTheWebConsoleInABrowser uses the web console of a real cluster with Chromium. The flows are in node/console/web/test. They keep pictures
 // of the pages in bin/console, or in $HIVE_SHOTS.
 func TestTheWebConsoleInABrowser(t *testing.T) {
 	t.Parallel()
@@ -35,9 +35,9 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 		t.Log("NOT RUN: instances in the browser need root, for taps and network namespaces")
 		c, flows = form(t, 3), []string{"pages", "objects", "access", "outage"}
 	}
-	browser, err := command(t, nil, "../console/browser.sh")
+	browser, err := command(t, nil, "../node/console/browser.sh")
 	must(t, err)
-	_, err = command(t, nil, "../console/tests.sh")
+	_, err = command(t, nil, "../node/console/tests.sh")
 	must(t, err)
 	shots := os.Getenv("HIVE_SHOTS")
 	if shots == "" {
@@ -48,7 +48,7 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 	for _, flow := range flows {
 		t.Run(flow, func(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), "node", "out/"+flow+".test.js")
-			cmd.Dir = "../console/web"
+			cmd.Dir = "../node/console/web"
 			cmd.Env = append(os.Environ(), "HIVE_CONSOLE=https://"+c.Nodes[0].IP+":9443/", "HIVE_ENDPOINT="+c.Nodes[0].Endpoint(), "AWS_DEFAULT_REGION="+rig.Region,
 				"HIVE_ACCESS_KEY="+c.AccessKey, "HIVE_SECRET_KEY="+c.Secret,
 				"HIVE_CHROMIUM="+strings.TrimSpace(browser), "HIVE_SHOTS="+shots, "HIVE_IMAGE=tiny",

@@ -10,7 +10,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 // TestThreeOfFiveNodesAreDestroyedUnderLoad begins with three nodes, so each object has three shards, spread over five nodes by now.

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 	"hive/test/rig"
 )
 

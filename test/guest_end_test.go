@@ -14,7 +14,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 	"hive/test/rig"
 )
 

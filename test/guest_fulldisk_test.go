@@ -20,7 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 	"hive/test/rig"
 )
 

@@ -21,7 +21,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 	"hive/test/guest"
 	"hive/test/rig"
 )

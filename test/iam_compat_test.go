@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hive/awsd/catalogue"
-	"hive/internal/admin"
+	"hive/node/admin"
 	"hive/test/compat"
 	"hive/test/rig"
 )

@@ -28,7 +28,7 @@ func TestAnInstalledProgramDoesItsJobElsewhere(t *testing.T) {
 		mkdir unpacked && tar -xzf release/hive-*-linux-*.tar.gz -C unpacked --strip-components=1
 		unpacked/install.sh --prefix /opt/hive --destdir "$PWD/b" >/dev/null
 		mkdir source && tar -xzf release/hive-*-source.tar.gz -C source --strip-components=1
-		rm -r source/console/web
+		rm -r source/node/console/web
 		make -s -C source build
 		cmp source/bin/hive b/opt/hive/bin/hive
 		rm -rf unpacked source release`)

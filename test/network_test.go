@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 	"hive/test/rig"
 )
 

@@ -18,8 +18,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hive/fsm"
+	"hive/fsm/fsmtest"
 	"hive/internal/carry"
-	"hive/internal/fsmtest"
 	"hive/internal/seal"
 	"hive/vm/cgroup"
 	"hive/vm/jail"

@@ -26,7 +26,7 @@ func TestEveryMessageThatStandsBesideItsCodeIsOfAForm(t *testing.T) {
 	}
 	root := filepath.Join("..", "..")
 	total := 0
-	for _, room := range []string{"iam", "ec2", "s3", "awsd"} {
+	for _, room := range []string{"service/iam", "service/sts", "service/cloudtrail", "ec2", "s3", "awsd"} {
 		for _, dir := range packagesBelow(t, filepath.Join(root, room)) {
 			s := read(t, dir)
 			for _, m := range s.messages() {

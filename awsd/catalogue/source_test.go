@@ -24,22 +24,24 @@ var rooms = []struct {
 	dir      string
 	services []string
 }{
-	{"iam", []string{"iam", "sts"}},
-	{"iam/access/denial.go", nil}, {"iam/access/authorize.go", nil}, // word the denials of every service
-	{"iam/trail", []string{"cloudtrail"}},
-	{"route53", []string{"route53"}},
+	{"service/iam", []string{"iam", "sts"}},
+	{"service/sts", []string{"iam", "sts"}},
+	{"awsd/auth", []string{"iam", "sts"}},
+	{"awsd/auth/access/denial.go", nil}, {"awsd/auth/access/authorize.go", nil}, // word the denials of every service
+	{"service/cloudtrail", []string{"cloudtrail"}},
+	{"service/route53", []string{"route53"}},
 	{"ec2/resourcegroups.go", []string{"tagging"}},
 	{"ec2/instanceconnect.go", []string{"ec2-instance-connect"}},
 	{"ec2", []string{"ec2", "ebs"}},
 	{"s3", []string{"s3"}},
-	{"ssm", []string{"ssm"}},
-	{"cloudwatch", []string{"monitoring"}},
-	{"awsd/cloudwatchapi", []string{"monitoring"}},
-	{"kms", []string{"kms"}},
-	{"autoscaling", []string{"autoscaling"}},
-	{"dlm", []string{"dlm"}},
-	{"rbin", []string{"rbin"}},
-	{"elb", []string{"elasticloadbalancing"}},
+	{"service/ssm", []string{"ssm"}},
+	{"service/cloudwatch", []string{"monitoring"}},
+	{"awsd/api/cloudwatchapi", []string{"monitoring"}},
+	{"service/kms", []string{"kms"}},
+	{"service/autoscaling", []string{"autoscaling"}},
+	{"service/dlm", []string{"dlm"}},
+	{"service/rbin", []string{"rbin"}},
+	{"service/elb", []string{"elasticloadbalancing"}},
 	{"awsd", nil}, // speaks for every service
 }
 
@@ -47,7 +49,7 @@ var rooms = []struct {
 var unsent = map[string]string{"ClientGone": "the access log's word for a client that left before its answer"}
 
 // oneTime are the files in which a code is one that a virtual MFA device shows.
-var oneTime = []string{"iam/mfacode.go"}
+var oneTime = []string{"service/iam/mfacode.go"}
 
 // slots are the names of parameters, fields, variables and constants that hold a code. An error's code that is none of them
 // and no literal is one that this test cannot follow.
@@ -85,7 +87,7 @@ func TestEveryErrorThatTheCodeCanAnswerIsInItsServicesCatalogue(t *testing.T) {
 	}
 	root := filepath.Join("..", "..")
 	total := 0
-	for _, room := range []string{"iam", "ec2", "s3", "awsd"} {
+	for _, room := range []string{"service/iam", "service/sts", "service/cloudtrail", "ec2", "s3", "awsd"} {
 		for _, dir := range packagesBelow(t, filepath.Join(root, room)) {
 			s := read(t, dir)
 			s.walk()

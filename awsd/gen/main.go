@@ -1,4 +1,4 @@
-// Command gen writes the tables of awsd/*api: it reads the Smithy models beside it, joins them with the types
+// Command gen writes the tables of awsd/api: it reads the Smithy models beside it, joins them with the types
 // of aws-sdk-go-v2 at the versions that go.mod pins, and writes one text table and one Go file per service.
 // It is part of the build of the source, never of the program.
 //
@@ -148,7 +148,7 @@ func (t *table) stale(root string) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	base := filepath.Join("awsd", t.service.name+"api", t.service.name+"api_gen")
+	base := filepath.Join("awsd", "api", t.service.name+"api", t.service.name+"api_gen")
 	files := map[string][]byte{base + ".txt": text, base + ".go": code}
 	for name, data := range files {
 		old, err := os.ReadFile(filepath.Join(root, name))

@@ -31,7 +31,7 @@ func TestAFileThatDiffersIsNamedAndThenMended(t *testing.T) {
 	if err := verify(root); err != nil {
 		t.Fatalf("after generating: %v", err)
 	}
-	name := filepath.Join("awsd", "stsapi", "stsapi_gen.txt")
+	name := filepath.Join("awsd", "api", "stsapi", "stsapi_gen.txt")
 	if err := os.WriteFile(filepath.Join(root, name), []byte("else"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -131,8 +131,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/{{.SDK}}/types"
 {{- end}}
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 )
 
 //go:embed {{.Name}}api_gen.txt

@@ -4,8 +4,8 @@ import (
 	"context"
 	"reflect"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 )
 
 // askNames is the key of a context in which List tells which filters it takes, and lists nothing.

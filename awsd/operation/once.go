@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // maxClientToken is how long a client token can be.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // API is one AWS service as its model describes it. Generated packages make one each; it is safe for

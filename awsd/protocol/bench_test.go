@@ -16,7 +16,7 @@ import (
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
-	"hive/awsd/ec2api"
+	"hive/awsd/api/ec2api"
 )
 
 // discard is a ResponseWriter that costs nothing.

@@ -10,8 +10,8 @@ import (
 	awsec2 "github.com/aws/aws-sdk-go-v2/service/ec2"
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hive/awsd/ec2api"
-	"hive/awsd/s3api"
+	"hive/awsd/api/ec2api"
+	"hive/awsd/api/s3api"
 )
 
 func TestACallHasTheMembersOfTheSDKWhereverTheyTravel(t *testing.T) {

@@ -19,9 +19,9 @@ import (
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
+	"hive/awsd/api/s3api"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/awsd/s3api"
-	"hive/iam/principal"
 )
 
 func encode(t testing.TB, service, op string, output any) *httptest.ResponseRecorder {

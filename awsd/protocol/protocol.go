@@ -13,7 +13,7 @@ import (
 	"io"
 	"net/http"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // Handler answers one operation. input is a pointer to the SDK's input struct (for example

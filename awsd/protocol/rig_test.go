@@ -29,16 +29,16 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"hive/awsd/cloudtrailapi"
-	"hive/awsd/cloudwatchapi"
-	"hive/awsd/ebsapi"
-	"hive/awsd/ec2api"
-	"hive/awsd/iamapi"
+	"hive/awsd/api/cloudtrailapi"
+	"hive/awsd/api/cloudwatchapi"
+	"hive/awsd/api/ebsapi"
+	"hive/awsd/api/ec2api"
+	"hive/awsd/api/iamapi"
+	"hive/awsd/api/s3api"
+	"hive/awsd/api/ssmapi"
+	"hive/awsd/api/stsapi"
+	"hive/awsd/api/taggingapi"
 	"hive/awsd/protocol"
-	"hive/awsd/s3api"
-	"hive/awsd/ssmapi"
-	"hive/awsd/stsapi"
-	"hive/awsd/taggingapi"
 )
 
 // rig is a service's API beside the SDK's own client of it: the other end of every proof here.

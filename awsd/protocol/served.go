@@ -3,7 +3,7 @@ package protocol
 import (
 	"time"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // AccessLog hears of requests to buckets whose owners keep a log of them.

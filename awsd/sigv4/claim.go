@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 )
 
 // Form is where a request carries its signature.

@@ -3,8 +3,8 @@ package sigv4
 import (
 	"net/http"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 )
 
 // An upload by an HTML form is signed in its fields. The string to sign is the policy as it was sent, in base64. Sources: "Authenticating

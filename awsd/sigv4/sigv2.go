@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // Signature Version 2, which S3 alone still takes, in the Authorization header and in presigned URLs

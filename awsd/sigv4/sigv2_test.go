@@ -230,7 +230,7 @@ func TestVersion2PayloadIsHeldAgainstItsChecksum(t *testing.T) {
 // TestEveryOperationOfTheModelIsKnownToVersion2 fails when a new sub-resource comes into the model that is
 // neither signed nor refused.
 func TestEveryOperationOfTheModelIsKnownToVersion2(t *testing.T) {
-	model, err := os.ReadFile("../s3api/s3api_gen.txt")
+	model, err := os.ReadFile("../api/s3api/s3api_gen.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

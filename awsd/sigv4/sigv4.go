@@ -18,8 +18,8 @@ import (
 	"sync"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 )
 
 // Limits of AWS's.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/iam/principal"
 )
 
 const (

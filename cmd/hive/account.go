@@ -11,9 +11,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
 	"hive/internal/textfile"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 func accountCommand() *cli.Command {

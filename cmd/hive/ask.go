@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 func daemonOf(dir string) (daemonClient, error) {

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hive/internal/node"
+	"hive/node"
 )
 
 // awsEnv has the settings that an AWS client needs for a node.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
-	"hive/internal/backup"
 	"hive/internal/words"
+	"hive/node/admin"
+	"hive/node/backup"
 )
 
 func backupCommand() *cli.Command {

@@ -13,9 +13,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
-	"hive/internal/backup"
 	"hive/internal/words"
+	"hive/node/admin"
+	"hive/node/backup"
 )
 
 // filled is the answer of `hive backup fill`.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
-	"hive/internal/backup"
+	"hive/node/admin"
+	"hive/node/backup"
 )
 
 func backupKeyCommand() *cli.Command {

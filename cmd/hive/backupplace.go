@@ -16,9 +16,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
-	"hive/internal/backup"
 	"hive/internal/textfile"
+	"hive/node/admin"
+	"hive/node/backup"
 )
 
 // placeFlags say where backups are.

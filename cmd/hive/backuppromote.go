@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 func backupPromoteCommand() *cli.Command {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/backup"
-	"hive/internal/node"
 	"hive/internal/words"
+	"hive/node"
+	"hive/node/backup"
 )
 
 type restoreOptions struct {

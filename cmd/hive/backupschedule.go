@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 func backupScheduleCommand() *cli.Command {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/backup"
 	"hive/internal/words"
+	"hive/node/backup"
 )
 
 // verified is the answer of `hive backup verify`.

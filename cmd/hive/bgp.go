@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
 	"hive/internal/textfile"
+	"hive/node/admin"
 )
 
 const bgpPath = "/v1/network/bgp"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 // changeOptions has the flags of the commands that change membership.

@@ -12,9 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
-	"hive/internal/cluster"
-	"hive/internal/node"
+	"hive/node"
+	"hive/node/admin"
+	"hive/node/cluster"
 )
 
 // choice is a setting of one node that its operator may change. It has the name of the flag of init and join.

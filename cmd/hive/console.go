@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 func consoleCommand() *cli.Command {

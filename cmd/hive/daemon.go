@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 const (

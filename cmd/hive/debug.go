@@ -16,8 +16,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 func debugCommand() *cli.Command {

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hive/fsm"
-	"hive/internal/admin"
-	"hive/internal/node"
 	"hive/internal/words"
+	"hive/node"
+	"hive/node/admin"
 )
 
 func devCommand() *cli.Command {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
-	"hive/internal/node"
+	"hive/node"
+	"hive/node/admin"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 // devPools are the ranges for documentation (RFC 5737). No host of the internet has their addresses, so they hide nobody from this machine.

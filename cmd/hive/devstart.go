@@ -15,11 +15,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hive/fsm"
-	"hive/internal/admin"
-	"hive/internal/cluster"
-	"hive/internal/diagnosis"
-	"hive/internal/node"
 	"hive/internal/words"
+	"hive/node"
+	"hive/node/admin"
+	"hive/node/cluster"
+	"hive/node/diagnosis"
 )
 
 type devStartOptions struct {

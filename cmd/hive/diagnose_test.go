@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"hive/internal/node"
+	"hive/node"
 )
 
 func TestFlagsMayFollowArguments(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 type digestOptions struct{ dir string }

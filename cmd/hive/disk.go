@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 const disksPath = "/v1/disks"

@@ -15,11 +15,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
-	"hive/internal/cluster"
-	"hive/internal/doctor"
-	"hive/internal/node"
 	"hive/internal/words"
+	"hive/node"
+	"hive/node/admin"
+	"hive/node/cluster"
+	"hive/node/doctor"
 )
 
 func doctorCommand() *cli.Command {

@@ -10,8 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 const drainPath = "/v1/drain"

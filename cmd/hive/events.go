@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 func eventsCommand() *cli.Command {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 // eventsNode starts a daemon that has two events and one account. It returns the node's directory, and sends each

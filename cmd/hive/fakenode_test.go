@@ -16,11 +16,11 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"hive/fsm"
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 // fake is a daemon's admin socket that answers with a script's files. It decodes them with the types of
-// internal/admin, so a script cannot contain an answer that a real daemon could not give. It writes each request to a
+// node/admin, so a script cannot contain an answer that a real daemon could not give. It writes each request to a
 // file named requests.
 type fake struct {
 	dir string

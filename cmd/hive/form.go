@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"hive/fsm"
-	"hive/internal/admin"
-	"hive/internal/diagnosis"
+	"hive/node/admin"
+	"hive/node/diagnosis"
 )
 
 // acknowledgedBy tells whether the cluster has formed and the node has its settings.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
 	"hive/internal/awscall"
 	"hive/internal/order"
+	"hive/node/admin"
 )
 
 func imageCommand() *cli.Command {

@@ -21,7 +21,7 @@ import (
 	"sync"
 	"testing"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 // snapshots simulates the admin socket for an image import: EC2 and the EBS direct APIs.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
-	"hive/internal/diagnosis"
-	"hive/internal/node"
 	"hive/internal/words"
+	"hive/node"
+	"hive/node/admin"
+	"hive/node/diagnosis"
 )
 
 type initOptions struct {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
-	"hive/internal/node"
+	"hive/node"
+	"hive/node/admin"
 )
 
 type joinOptions struct {

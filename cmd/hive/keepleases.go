@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/node"
+	"hive/node"
 )
 
 // keepLeasesCommand is the lease keeper, which the daemon starts beside its guests.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 type logLevelOptions struct {

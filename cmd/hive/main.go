@@ -1,6 +1,6 @@
 // Command hive is Hive's only binary. It contains the daemon of a node, the commands that form, inspect and change a
 // cluster, and a whole cluster on one host for development. The commands make no decisions: they call a node's daemon
-// over its socket, or package internal/node.
+// over its socket, or package node.
 package main
 
 import (
@@ -15,8 +15,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/cluster"
-	"hive/internal/node"
+	"hive/node"
+	"hive/node/cluster"
 )
 
 // Exit codes.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/node"
+	"hive/node"
 )
 
 // buildCommands adds `hive manual DIR`, which writes the man pages and the shells' completions below DIR, as they are

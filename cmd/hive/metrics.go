@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
 	"hive/internal/metrics"
+	"hive/node/admin"
 )
 
 func metricsCommand() *cli.Command {

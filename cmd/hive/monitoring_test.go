@@ -18,8 +18,8 @@ var update = flag.Bool("update", false, "write the table of metrics into the man
 
 // Files that users copy.
 const (
-	alertsFile    = "../../monitoring/alerts.yml"
-	dashboardFile = "../../monitoring/grafana.json"
+	alertsFile    = "../../packaging/monitoring/alerts.yml"
+	dashboardFile = "../../packaging/monitoring/grafana.json"
 	manualFile    = "../../docs/operate/monitoring.md"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 const poolsPath = "/v1/network/pools"

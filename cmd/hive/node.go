@@ -5,8 +5,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 func nodeCommand() *cli.Command {

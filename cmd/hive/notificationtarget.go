@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
 	"hive/internal/textfile"
+	"hive/node/admin"
 )
 
 const targetPath = "/v1/notification-targets"

@@ -8,8 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 const placementPath = "/v1/placement"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"hive/internal/node"
+	"hive/node"
 )
 
 // checkPorts returns an error if one of a node's ports is in use on the address. The error names the process.

@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 func raftCommand() *cli.Command {

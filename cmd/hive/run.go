@@ -12,8 +12,8 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"hive/internal/node"
 	"hive/internal/quiet"
+	"hive/node"
 )
 
 type runOptions struct {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/cluster"
 	"hive/internal/words"
+	"hive/node/cluster"
 )
 
 type setupOptions struct {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
-	"hive/internal/diagnosis"
 	"hive/internal/words"
+	"hive/node/admin"
+	"hive/node/diagnosis"
 )
 
 type statusOptions struct{ dir string }

@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 type stopOptions struct {

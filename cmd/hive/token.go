@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/admin"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 func tokenCommand() *cli.Command {

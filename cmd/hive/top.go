@@ -13,7 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 type topOptions struct {

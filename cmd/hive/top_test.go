@@ -7,8 +7,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"hive/internal/admin"
 	"hive/internal/metrics"
+	"hive/node/admin"
 )
 
 // topPage is a node's page after n requests, of which one has failed.

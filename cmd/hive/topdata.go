@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/admin"
-	"hive/internal/diagnosis"
 	"hive/internal/metrics"
+	"hive/node/admin"
+	"hive/node/diagnosis"
 )
 
 // topAnswer is what `hive top` shows. Rates are per second, since the previous look.

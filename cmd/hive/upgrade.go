@@ -12,9 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/internal/admin"
-	"hive/internal/diagnosis"
 	"hive/internal/words"
+	"hive/node/admin"
+	"hive/node/diagnosis"
 )
 
 func upgradeCommand() *cli.Command {

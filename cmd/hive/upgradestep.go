@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/admin"
 	"hive/internal/words"
+	"hive/node/admin"
 )
 
 // upgrade restarts nodes one by one.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hive/fsm"
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 func TestAnUpgradeIncludesReturnedNodesAndWaitsForNewlyDeadOnes(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/internal/node"
+	"hive/node"
 )
 
 func versionCommand() *cli.Command {

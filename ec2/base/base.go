@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"hive/awsd/ec2api"
+	"hive/awsd/api/ec2api"
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Config holds the dependencies of a Core.

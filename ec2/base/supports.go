@@ -1,7 +1,7 @@
 package base
 
 import (
-	"hive/awsd/ec2api"
+	"hive/awsd/api/ec2api"
 	"hive/awsd/operation"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"hive/awsd/ec2api"
+	"hive/awsd/api/ec2api"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"

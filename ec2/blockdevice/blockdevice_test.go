@@ -9,7 +9,7 @@ import (
 
 	"hive/ec2/blockdevice"
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 const (

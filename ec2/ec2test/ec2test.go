@@ -19,14 +19,14 @@ import (
 	"github.com/aws/smithy-go"
 
 	"hive/awsd"
+	"hive/awsd/api/ec2api"
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/principal"
 	"hive/awsd/catalogue/cataloguetest"
-	"hive/awsd/ec2api"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/access"
-	"hive/iam/actions"
-	"hive/iam/principal"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
+	"hive/service/iam/actions"
 )
 
 // The region of the cluster, and the accounts in it.

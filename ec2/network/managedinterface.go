@@ -7,9 +7,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Some interfaces are a part of another resource, such as a NAT gateway. The account sees them, and only that resource changes them.

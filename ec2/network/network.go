@@ -8,9 +8,9 @@ package network
 import (
 	"context"
 
+	"hive/awsd/auth/principal"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // Service answers the operations of VPC: one method for each. The service of package ec2 embeds it.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 // Region is the region of every World.

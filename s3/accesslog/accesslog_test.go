@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/principal"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 const account = "123456789012"

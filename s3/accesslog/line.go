@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // A line has 26 fields with spaces between them, and "-" for a field without a value:

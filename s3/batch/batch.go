@@ -9,10 +9,10 @@ import (
 	"log/slog"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/principal"
 	"hive/s3"
 )
 

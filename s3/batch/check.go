@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
 	"github.com/aws/aws-sdk-go-v2/service/s3control/types"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // newOrder checks a request and returns what the job has to do. The protocol has checked lengths, patterns and required members.

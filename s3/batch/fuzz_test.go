@@ -11,8 +11,8 @@ import (
 
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // FuzzManifest wants every manifest to end or to fail its job. Any other error would be retried for ever.

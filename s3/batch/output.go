@@ -17,9 +17,9 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // A generated manifest that the job's owner wants to have is an inventory with the columns Bucket, Key and VersionId. It is written

@@ -19,9 +19,9 @@ import (
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/aws-sdk-go-v2/service/s3control/types"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/principal"
 )
 
 // A job writes a file of results with each step of its progress, and at its end the manifest.json that lists them.

@@ -7,9 +7,9 @@ import (
 	"io"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/iam/principal"
 	"hive/internal/supervise"
 	"hive/internal/tick"
 )

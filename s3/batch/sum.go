@@ -20,7 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3control/types"
 	"github.com/minio/crc64nvme"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // sums has the checksums that S3ComputeObjectChecksum can compute.

@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"hive/fsm"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 	"hive/s3/notify"
 )
 

@@ -17,9 +17,9 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"hive/awsd/s3api"
+	"hive/awsd/api/s3api"
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 	"hive/s3"
 )
 

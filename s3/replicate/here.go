@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"hive/iam/principal"
+	"hive/awsd/auth/principal"
 )
 
 // Here sends requests to a handler in this process, as a caller that needs no signature. Its answers must be short.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
 	"hive/internal/supervise"
 	"hive/s3"
 )

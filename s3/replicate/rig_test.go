@@ -21,9 +21,9 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/iam/principal"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 	"hive/s3"
 	"hive/s3/replicate"
 )

@@ -20,8 +20,8 @@ import (
 	"hive/awsd"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
-	"hive/iam/actions"
-	"hive/internal/node"
+	"hive/node"
+	"hive/service/iam/actions"
 )
 
 // page is the path of the output, relative to the module's root.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 	"hive/test/rig"
 )
 

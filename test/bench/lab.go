@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 	"hive/test/guest"
 	"hive/test/rig"
 )

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"net/netip"
 
+	"hive/awsd/auth/principal"
 	"hive/ec2"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/iam/principal"
-	"hive/internal/keystore"
 	"hive/net/vpc"
+	"hive/service/kms/keystore"
 )
 
 // hosts are the nodes for instances: one in each zone, with capacity for a few.

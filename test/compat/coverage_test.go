@@ -3,11 +3,11 @@ package compat
 import (
 	"testing"
 
-	"hive/awsd/iamapi"
+	"hive/awsd/api/iamapi"
+	"hive/awsd/api/stsapi"
 	"hive/awsd/protocol"
-	"hive/awsd/stsapi"
-	"hive/iam"
-	"hive/iam/sts"
+	"hive/service/iam"
+	"hive/service/sts"
 )
 
 const outside = "an account of Hive is in no organization"

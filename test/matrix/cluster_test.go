@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"hive/iam/saml/samltest"
-	"hive/internal/admin"
+	"hive/node/admin"
+	"hive/service/iam/saml/samltest"
 	"hive/test/compat"
 	"hive/test/rig"
 )

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 	"hive/test/rig"
 )
 

@@ -70,7 +70,7 @@ func (c *Cluster) Destroy(n *Node) error {
 	return errors.Join(n.Kill(), os.RemoveAll(n.Dir))
 }
 
-// hostTag returns the end of the names of all that the node makes on its host, as internal/node computes it.
+// hostTag returns the end of the names of all that the node makes on its host, as node computes it.
 func (n *Node) hostTag() (string, error) {
 	raw, err := os.ReadFile(filepath.Join(n.Dir, "node.json"))
 	if err != nil {

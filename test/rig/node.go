@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 // Node is one process of a cluster, with everything that is needed to start it again.

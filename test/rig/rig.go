@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"hive/internal/admin"
+	"hive/node/admin"
 )
 
 // Region of every cluster.

@@ -20,21 +20,21 @@ import (
 // withoutRace lists the packages that run without the race detector, unless -race requests it for all. Each has its
 // reason.
 var withoutRace = map[string]string{
-	"hive":               "starts the go command, nothing of its own runs at once",
-	"hive/awsd/gen":      "a generator: one goroutine",
-	"hive/awsd/ec2api":   "tables only, and 2 GiB to compile with it",
-	"hive/awsd/iamapi":   "tables only",
-	"hive/awsd/s3api":    "tables only",
-	"hive/awsd/stsapi":   "tables only",
-	"hive/awsd/protocol": "its tests walk all of service/ec2, which takes minutes to compile with it",
-	"hive/cmd/hive":      "links service/ec2 as well",
-	"hive/net/vpc":       "one goroutine, even in its tests; net/dataplane's tests run it with the detector",
-	"hive/fsm":           "damages pages on purpose, which takes the detector minutes; raftnode's tests run its machine under it",
+	"hive":                 "starts the go command, nothing of its own runs at once",
+	"hive/awsd/gen":        "a generator: one goroutine",
+	"hive/awsd/api/ec2api": "tables only, and 2 GiB to compile with it",
+	"hive/awsd/api/iamapi": "tables only",
+	"hive/awsd/api/s3api":  "tables only",
+	"hive/awsd/api/stsapi": "tables only",
+	"hive/awsd/protocol":   "its tests walk all of service/ec2, which takes minutes to compile with it",
+	"hive/cmd/hive":        "links service/ec2 as well",
+	"hive/net/vpc":         "one goroutine, even in its tests; net/dataplane's tests run it with the detector",
+	"hive/fsm":             "damages pages on purpose, which takes the detector minutes; raftnode's tests run its machine under it",
 }
 
 // longest lists the packages whose tests take minutes under the race detector. They start first. A package that
 // started last would run alone, on one processor.
-var longest = []string{"hive/internal/node", "hive/shard", "hive/net/dataplane", "hive/raftnode", "hive/ebs", "hive/ec2"}
+var longest = []string{"hive/node", "hive/shard", "hive/net/dataplane", "hive/raftnode", "hive/ebs", "hive/ec2"}
 
 // clusters is the number of whole-system tests that run concurrently. Each mostly waits for its own nodes, so
 // together they keep two processors busy.

@@ -145,7 +145,7 @@ if [[ " ${packages[*]} " == *" awscli "* ]] && ! apt-cache show awscli >/dev/nul
   venv=yes
   packages=("${packages[@]/#awscli/python3-venv}")
 fi
-# Ubuntu has Chromium as a snap only. console/browser.sh gets one for the tests, which needs these libraries.
+# Ubuntu has Chromium as a snap only. node/console/browser.sh gets one for the tests, which needs these libraries.
 if [[ " ${packages[*]} " == *" chromium "* ]] && ! apt-cache show chromium >/dev/null 2>&1; then
   packages=("${packages[@]/#chromium/libnss3}")
 fi

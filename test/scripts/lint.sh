@@ -23,7 +23,7 @@ formatted() {
 
 shell_parses() {
   local file
-  for file in .ci/run install.sh console/*.sh packaging/*.sh test/*.sh test/scripts/*.sh; do bash -n "$file" || return 1; done
+  for file in .ci/run install.sh node/console/*.sh packaging/*.sh test/*.sh test/scripts/*.sh; do bash -n "$file" || return 1; done
 }
 
 # The vulnerability database needs the network. If it cannot be reached, the check is reported as skipped and does not fail.
@@ -46,7 +46,7 @@ code() {
   check 'generated code is up to date' go run ./awsd/gen -check
   check 'the lists of tables are up to date' go run ./fsm/gen -check
   check 'docs/api.md is up to date' go run ./test/apidoc -check
-  check 'the web console' console/check.sh
+  check 'the web console' node/console/check.sh
   check 'the types of the JavaScript client' test/scripts/matrix.sh javascript
   # These tags only add tests. The tag of the man pages' command replaces a file.
   local tests=-tags=nightly,iommu,clients,matrix

@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 PATH="$PWD/.tools/node/bin:$PATH"
 
-console/node.sh
+node/console/node.sh
 (
   cd test/matrix/js
   if ! cmp -s package-lock.json node_modules/.installed; then

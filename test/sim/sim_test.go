@@ -13,11 +13,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/auth/principal"
 	"hive/ec2"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/iam/principal"
-	"hive/internal/fsmtest"
+	"hive/fsm/fsmtest"
 )
 
 // atOnce is the most that one request can launch.

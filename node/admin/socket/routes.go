@@ -1,0 +1,345 @@
+package socket
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"hive/fsm"
+	"hive/node/admin"
+	"hive/node/diagnosis"
+	"hive/node/operator"
+)
+
+// Config has the parts of the node that answer requests.
+type Config struct {
+	Operator *operator.Operator      // the operator as which every client of the socket acts
+	Others   map[string]http.Handler // routes that other parts of the node serve themselves
+	Log      *slog.Logger
+}
+
+type door struct {
+	*operator.Operator
+	log *slog.Logger
+}
+
+// Handler returns the handler for every route of the socket.
+func Handler(cfg Config) http.Handler {
+	d := &door{cfg.Operator, cfg.Log}
+	mux := http.NewServeMux()
+	for pattern, call := range d.calls() {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			out, err := call(r)
+			d.answer(w, out, err)
+		})
+	}
+	for pattern, stream := range d.streams() {
+		mux.HandleFunc(pattern, stream)
+	}
+	for pattern, handler := range cfg.Others {
+		mux.Handle(pattern, handler)
+	}
+	return mux
+}
+
+// Patterns returns the methods and paths of all operations, in order.
+func Patterns() []string {
+	d := &door{}
+	all := slices.AppendSeq(slices.Collect(maps.Keys(d.calls())), maps.Keys(d.streams()))
+	slices.Sort(all)
+	return all
+}
+
+// streams returns the operations that write their answers themselves.
+func (d *door) streams() map[string]http.HandlerFunc {
+	return map[string]http.HandlerFunc{
+		"DELETE /v1/accounts/{account}":   d.deleteAccount,
+		"POST /v1/change":                 d.change,
+		"POST /v1/backups":                d.backup,
+		"GET /v1/audit":                   d.audit,
+		"GET /v1/bundle":                  d.bundle,
+		"POST /v1/instances/{id}/connect": d.connect,
+		"POST /v1/instances/{id}/move":    d.moveInstance,
+	}
+}
+
+func (d *door) deleteAccount(w http.ResponseWriter, r *http.Request) {
+	d.stream(w, func(say func(admin.Progress)) error {
+		return d.DeleteAccount(r.Context(), r.PathValue("account"), r.URL.Query().Get("force") == "true", say)
+	})
+}
+
+func (d *door) moveInstance(w http.ResponseWriter, r *http.Request) {
+	d.stream(w, func(say func(admin.Progress)) error {
+		return d.MoveInstance(r.Context(), fsm.InstanceID(r.PathValue("id")), fsm.NodeID(r.URL.Query().Get("to")), say)
+	})
+}
+
+// calls returns the operations that answer with a value.
+func (d *door) calls() map[string]func(*http.Request) (any, error) {
+	return map[string]func(*http.Request) (any, error){
+		"GET /v1/status": func(r *http.Request) (any, error) {
+			return d.Status(r.Context(), r.URL.Query().Get("nodes") == "all")
+		},
+		"GET /v1/problems": func(r *http.Request) (any, error) {
+			s, err := d.Status(r.Context(), true)
+			return diagnosis.Of(s, time.Now()), err
+		},
+		"GET /v1/raft/peers": func(r *http.Request) (any, error) { return d.Peers(r.Context()) },
+		"GET /v1/digests":    func(r *http.Request) (any, error) { return d.Digests(r.Context()) },
+		"POST /v1/scrub":     func(r *http.Request) (any, error) { return d.Scrub(r.Context()) },
+		"GET /v1/instances":  func(*http.Request) (any, error) { return d.Instances() },
+		"GET /v1/instances/{id}/why": func(r *http.Request) (any, error) {
+			return d.InstanceWhy(r.Context(), fsm.InstanceID(r.PathValue("id")))
+		},
+		"GET /v1/waits":    func(*http.Request) (any, error) { return d.Waits(), nil },
+		"POST /v1/stop":    func(*http.Request) (any, error) { d.Stop(); return struct{}{}, nil },
+		"GET /v1/recovery": func(r *http.Request) (any, error) { return d.PlanRecovery(r.Context()) },
+		"POST /v1/recovery": withBody(func(r *http.Request, in admin.RecoveryChoice) (any, error) {
+			return struct{}{}, d.Recover(r.Context(), in)
+		}),
+		"GET /v1/programs": func(r *http.Request) (any, error) { return d.Programs(r.Context()) },
+		"POST /v1/restart": withBody(func(r *http.Request, in admin.Restart) (any, error) {
+			return struct{}{}, d.Restart(r.Context(), in.Node)
+		}),
+
+		"GET /v1/placement": func(r *http.Request) (any, error) {
+			q := r.URL.Query()
+			var without []fsm.NodeID
+			for _, n := range q["without"] {
+				without = append(without, fsm.NodeID(n))
+			}
+			return d.Placement(r.Context(), q.Has("plan"), without)
+		},
+		"POST /v1/placement": withBody(func(r *http.Request, in admin.PlacementChange) (any, error) { return d.Place(r.Context(), in) }),
+
+		"GET /v1/drain": func(r *http.Request) (any, error) {
+			return d.Draining(r.Context(), fsm.NodeID(r.URL.Query().Get("node")), r.URL.Query().Has("instances-only"))
+		},
+		"POST /v1/cordon": withBody(func(r *http.Request, in admin.CordonChange) (any, error) { return d.Cordon(r.Context(), in) }),
+		"POST /v1/drain":  withBody(func(r *http.Request, in admin.DrainChange) (any, error) { return d.Drain(r.Context(), in) }),
+
+		"GET /v1/tokens": func(r *http.Request) (any, error) { return d.Tokens(r.Context()) },
+		"POST /v1/tokens": withBody(func(r *http.Request, in admin.TokenRequest) (any, error) {
+			return d.CreateToken(r.Context(), in)
+		}),
+		"DELETE /v1/tokens/{id}": func(r *http.Request) (any, error) {
+			return struct{}{}, d.RevokeToken(r.Context(), r.PathValue("id"))
+		},
+
+		"POST /v1/kms/reset-policy": withBody(func(r *http.Request, in admin.KeyPolicyReset) (any, error) {
+			return d.ResetKeyPolicy(r.Context(), in.Key)
+		}),
+
+		"GET /v1/images/aliases": func(r *http.Request) (any, error) { return d.ImageAliases(r.Context()) },
+		"PUT /v1/images/aliases": withBody(func(r *http.Request, in admin.ImageAlias) (any, error) {
+			return d.SetImageAlias(r.Context(), in)
+		}),
+		"DELETE /v1/images/aliases": func(r *http.Request) (any, error) {
+			return struct{}{}, d.RemoveImageAlias(r.Context(), r.URL.Query().Get("name"))
+		},
+		"GET /v1/network/pools": func(r *http.Request) (any, error) { return d.AddressPools(r.Context()) },
+		"POST /v1/network/pools": withBody(func(r *http.Request, in admin.AddressPool) (any, error) {
+			return d.AddAddressPool(r.Context(), in)
+		}),
+		"DELETE /v1/network/pools": func(r *http.Request) (any, error) {
+			return struct{}{}, d.RemoveAddressPool(r.Context(), r.URL.Query().Get("range"))
+		},
+		"GET /v1/network/bgp":  func(r *http.Request) (any, error) { return d.BGPPeers(r.Context()) },
+		"POST /v1/network/bgp": withBody(func(r *http.Request, in admin.BGPPeer) (any, error) { return d.AddBGPPeer(r.Context(), in) }),
+		"DELETE /v1/network/bgp": func(r *http.Request) (any, error) {
+			return struct{}{}, d.RemoveBGPPeer(r.Context(), r.URL.Query().Get("address"))
+		},
+		"GET /v1/network/trace": func(r *http.Request) (any, error) {
+			in := r.URL.Query()
+			return d.TraceNetwork(r.Context(), in.Get("from"), in.Get("to"), in.Get("port"))
+		},
+
+		"GET /v1/notification-targets": func(r *http.Request) (any, error) { return d.NotificationTargets(r.Context()) },
+		"POST /v1/notification-targets": withBody(func(r *http.Request, in admin.NotificationTarget) (any, error) {
+			return d.AddNotificationTarget(r.Context(), in)
+		}),
+		"DELETE /v1/notification-targets/{name}": func(r *http.Request) (any, error) {
+			return struct{}{}, d.RemoveNotificationTarget(r.Context(), r.PathValue("name"))
+		},
+		"POST /v1/notification-targets/{name}/test": func(r *http.Request) (any, error) {
+			return d.TestNotificationTarget(r.Context(), r.PathValue("name"))
+		},
+		"GET /v1/replication":         func(r *http.Request) (any, error) { return d.Replications(r.Context()) },
+		"GET /v1/replication/targets": func(r *http.Request) (any, error) { return d.ReplicationTargets(r.Context()) },
+		"POST /v1/replication/targets": withBody(func(r *http.Request, in admin.ReplicationTarget) (any, error) {
+			return d.AddReplicationTarget(r.Context(), in)
+		}),
+		"POST /v1/replication/targets/test": withBody(func(r *http.Request, in admin.ReplicationTarget) (any, error) {
+			return d.TestReplicationTarget(r.Context(), in)
+		}),
+		"DELETE /v1/replication/targets": func(r *http.Request) (any, error) {
+			in := r.URL.Query()
+			return struct{}{}, d.RemoveReplicationTarget(r.Context(), fsm.AccountID(in.Get("account")), fsm.BucketName(in.Get("bucket")))
+		},
+		"POST /v1/replication/resync": withBody(func(r *http.Request, in admin.ReplicationResync) (any, error) {
+			return d.ResyncReplication(r.Context(), in)
+		}),
+
+		"GET /v1/observe": func(r *http.Request) (any, error) {
+			seconds, err := strconv.Atoi(r.URL.Query().Get("seconds"))
+			if err != nil {
+				return nil, fmt.Errorf("seconds: %w", err)
+			}
+			return d.Observe(r.Context(), time.Duration(seconds)*time.Second)
+		},
+		"POST /v1/log-level":     withBody(func(r *http.Request, in admin.LogLevelChange) (any, error) { return d.LogLevel(r.Context(), in) }),
+		"POST /v1/metrics/token": withBody(func(r *http.Request, in admin.ScrapeTokenRequest) (any, error) { return d.ScrapeToken(r.Context(), in) }),
+		"GET /v1/backup":         func(r *http.Request) (any, error) { return d.BackupPlan(r.Context()) },
+		"PUT /v1/backup":         withBody(func(r *http.Request, in admin.BackupSchedule) (any, error) { return d.ScheduleBackups(r.Context(), in) }),
+		"POST /v1/backup/promote": func(r *http.Request) (any, error) {
+			return d.PromoteRestored(r.Context())
+		},
+		"PUT /v1/backup/recipient": withBody(func(r *http.Request, in admin.BackupRecipient) (any, error) {
+			return in, d.SetBackupRecipient(r.Context(), in.Recipient)
+		}),
+
+		"GET /v1/keys":  func(r *http.Request) (any, error) { return d.ClusterKeys(r.Context()) },
+		"POST /v1/keys": withBody(func(r *http.Request, in admin.KeyChange) (any, error) { return d.RotateKeys(r.Context(), in) }),
+
+		"GET /v1/settings": func(r *http.Request) (any, error) { return d.Settings(r.Context()) },
+		"PATCH /v1/settings": withBody(func(r *http.Request, in admin.Settings) (any, error) {
+			return d.ChangeSettings(r.Context(), in.Values)
+		}),
+
+		"GET /v1/accounts": func(r *http.Request) (any, error) { return d.Accounts(r.Context()) },
+		"POST /v1/accounts": withBody(func(r *http.Request, in admin.NewAccount) (any, error) {
+			return d.CreateAccount(r.Context(), in)
+		}),
+		"GET /v1/accounts/{account}": func(r *http.Request) (any, error) { return d.Account(r.Context(), r.PathValue("account")) },
+		"PATCH /v1/accounts/{account}": withBody(func(r *http.Request, in admin.AccountChange) (any, error) {
+			return d.ChangeAccount(r.Context(), r.PathValue("account"), in)
+		}),
+		"POST /v1/accounts/{account}/root-keys": func(r *http.Request) (any, error) {
+			return d.CreateRootKey(r.Context(), r.PathValue("account"))
+		},
+		"POST /v1/accounts/{account}/data-keys": func(r *http.Request) (any, error) {
+			return struct{}{}, d.RotateDataKey(r.Context(), r.PathValue("account"))
+		},
+		"PUT /v1/accounts/{account}/oidc-keys": withBody(func(r *http.Request, in admin.ProviderKeys) (any, error) {
+			return d.PutProviderKeys(r.Context(), r.PathValue("account"), in)
+		}),
+		"POST /v1/events/credentials": withBody(func(r *http.Request, in admin.EventCredentialsRequest) (any, error) {
+			return d.EventCredentials(r.Context(), in)
+		}),
+	}
+}
+
+// withBody decodes the request's JSON body for call.
+func withBody[In any](call func(*http.Request, In) (any, error)) func(*http.Request) (any, error) {
+	return func(r *http.Request) (any, error) {
+		var in In
+		if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
+			return nil, err
+		}
+		return call(r, in)
+	}
+}
+
+func (d *door) answer(w http.ResponseWriter, out any, err error) {
+	w.Header().Set("Content-Type", "application/json")
+	if err != nil {
+		w.WriteHeader(http.StatusConflict)
+		out = admin.Error{Message: err.Error()}
+	}
+	if err := json.NewEncoder(w).Encode(out); err != nil {
+		d.log.Debug("admin answer", "err", err)
+	}
+}
+
+// stream writes a line for each step of an operation. If the operation fails before its first step, the answer is an
+// ordinary error.
+func (d *door) stream(w http.ResponseWriter, job func(say func(admin.Progress)) error) {
+	flush, began := http.NewResponseController(w), false
+	say := func(p admin.Progress) {
+		if !began {
+			w.Header().Set("Content-Type", "application/x-ndjson")
+			began = true
+		}
+		if err := errors.Join(json.NewEncoder(w).Encode(p), flush.Flush()); err != nil {
+			d.log.Debug("admin progress", "err", err)
+		}
+	}
+	switch err := job(say); {
+	case err != nil && began:
+		say(admin.Progress{Error: err.Error()})
+	case err != nil:
+		d.answer(w, nil, err)
+	}
+}
+
+// change returns the forecast of a change of membership, or carries the change out and streams its steps.
+func (d *door) change(w http.ResponseWriter, r *http.Request) {
+	var ch admin.Change
+	if err := json.NewDecoder(r.Body).Decode(&ch); err != nil {
+		d.answer(w, nil, err)
+		return
+	}
+	if ch.DryRun {
+		effect, err := d.Forecast(r.Context(), ch)
+		d.answer(w, effect, err)
+		return
+	}
+	d.stream(w, func(say func(admin.Progress)) error { return d.Change(r.Context(), ch, say) })
+}
+
+// bundle writes the files of each node as soon as they are there.
+func (d *door) bundle(w http.ResponseWriter, r *http.Request) {
+	began := false
+	err := d.Bundle(r.Context(), func(files admin.NodeFiles) {
+		began = true
+		if err := json.NewEncoder(w).Encode(files); err != nil {
+			d.log.Debug("admin answer", "err", err)
+		}
+	})
+	switch {
+	case err != nil && !began:
+		d.answer(w, nil, err)
+	case err != nil:
+		panic(http.ErrAbortHandler) // so that nobody takes it for complete
+	}
+}
+
+// audit writes audit events, one a line, starting at an index of the log. With ?follow=true it continues with new
+// events until the client disconnects.
+func (d *door) audit(w http.ResponseWriter, r *http.Request) {
+	in := r.URL.Query()
+	q := operator.AuditQuery{Account: in.Get("account"), Follow: in.Get("follow") == "true"}
+	if text := in.Get("from"); text != "" {
+		var err error
+		if q.From, err = strconv.ParseUint(text, 10, 64); err != nil {
+			d.answer(w, nil, fmt.Errorf("--from %q: give an index of the log", text))
+			return
+		}
+	}
+	flush, began := http.NewResponseController(w), false
+	err := d.Audit(r.Context(), q, func(events []json.RawMessage) error {
+		if !began {
+			w.Header().Set("Content-Type", "application/x-ndjson")
+			began = true
+		}
+		for _, e := range events {
+			if _, err := w.Write(append(e, '\n')); err != nil {
+				return err
+			}
+		}
+		return flush.Flush()
+	})
+	switch {
+	case err != nil && !began:
+		d.answer(w, nil, err)
+	case err != nil && r.Context().Err() == nil:
+		d.log.Debug("audit tail", "err", err)
+	}
+}

@@ -1,0 +1,115 @@
+package node
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hive/node/cluster"
+	"hive/vm/qemu"
+)
+
+// Limits says what guests a node can have, and how many, stored in node.json. Zero values are derived from the host.
+type Limits struct {
+	VCPUs     int   `json:"vcpus,omitempty"`      // total for instances
+	MemoryMiB int64 `json:"memory_mib,omitempty"` // total for instances
+	VXLANPort int   `json:"vxlan_port,omitempty"` // UDP port of the tunnels between nodes
+	// Emulate are architectures that guests can have besides the host's. Nil comes from earlier versions, which took all hosts for x86_64.
+	Emulate []string `json:"emulate,omitzero"`
+	GPUs    GPUs     `json:"gpus,omitempty"`
+}
+
+const (
+	// vcpusPerCore is the overcommitment of cores. Most guests are idle.
+	vcpusPerCore = 4
+	// vxlanPort is IANA's port for VXLAN (RFC 7348).
+	vxlanPort = 4789
+)
+
+// fill derives missing limits from the host. Each core is counted four times and memory once. A fifth of the memory,
+// but at least 1 GiB, stays for the host itself and for the cache of volumes, which uses an eighth at most.
+func (l Limits) fill() (Limits, error) {
+	if l.VCPUs == 0 {
+		l.VCPUs = vcpusPerCore * runtime.NumCPU()
+	}
+	if l.VXLANPort == 0 {
+		l.VXLANPort = vxlanPort
+	}
+	if l.MemoryMiB == 0 {
+		total, err := hostMemory()
+		if err != nil {
+			return l, err
+		}
+		l.MemoryMiB = max(0, total-max(1<<10, total/5))
+	}
+	if l.Emulate == nil && qemu.HostArch() != qemu.X86 {
+		l.Emulate = []string{qemu.X86} // such guests may be there
+	}
+	return l, nil
+}
+
+// chosen returns the limits of a new node.
+func (l Limits) chosen() Limits {
+	if l.Emulate == nil {
+		l.Emulate = []string{}
+	}
+	return l
+}
+
+// archs returns what the node tells the others of its guests' architectures. That is nothing on a host that runs x86_64 alone. An architecture whose
+// emulator is missing is left out, with the error.
+func (l Limits) archs(ctx context.Context) (out []string, err error) {
+	out = []string{qemu.HostArch()}
+	for _, arch := range l.Emulate {
+		if missing := qemu.Emulates(ctx, arch); missing != nil {
+			err = errors.Join(err, missing)
+		} else if !slices.Contains(out, arch) {
+			out = append(out, arch)
+		}
+	}
+	if len(out) == 1 && out[0] == qemu.X86 {
+		return nil, err
+	}
+	return out, err
+}
+
+// HostLimits returns this host's default capacity for guests.
+func HostLimits() (Limits, error) { return Limits{}.fill() }
+
+func (l Limits) check() error {
+	if l.VCPUs < 0 || l.MemoryMiB < 0 || l.VXLANPort < 0 || l.VXLANPort > 65535 {
+		return fmt.Errorf("limits of a node must not be negative: %+v", l)
+	}
+	for _, arch := range l.Emulate {
+		if arch == qemu.HostArch() {
+			return fmt.Errorf("%w: %s is this host's own architecture, so its guests need no emulation", cluster.ErrBadInput, arch)
+		}
+		if arch != qemu.X86 && arch != qemu.ARM {
+			return fmt.Errorf("%w: instances cannot have the architecture %q: give %s or %s", cluster.ErrBadInput, arch, qemu.X86, qemu.ARM)
+		}
+	}
+	return l.GPUs.check()
+}
+
+// hostMemory returns the host's memory in MiB (proc_meminfo(5)).
+func hostMemory() (int64, error) {
+	f, err := os.Open("/proc/meminfo")
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	lines := bufio.NewScanner(f)
+	for lines.Scan() {
+		if rest, ok := strings.CutPrefix(lines.Text(), "MemTotal:"); ok {
+			kib, err := strconv.ParseInt(strings.TrimSpace(strings.TrimSuffix(rest, "kB")), 10, 64)
+			return kib >> 10, err
+		}
+	}
+	return 0, errors.Join(lines.Err(), errors.New("/proc/meminfo has no MemTotal"))
+}

@@ -1,0 +1,208 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/smithy-go/encoding/httpbinding"
+
+	"hive/awsd"
+	"hive/awsd/api/ec2api"
+	"hive/awsd/api/stsapi"
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/principal"
+	"hive/awsd/auth/session"
+	"hive/awsd/protocol"
+	"hive/fsm"
+	"hive/internal/seal"
+	"hive/node/admin"
+	"hive/node/admin/socket"
+	"hive/node/console"
+	"hive/node/operator"
+	"hive/service/events"
+	"hive/service/events/pattern"
+)
+
+// forConsole seals the sessions of the web console. Their tokens are all that a browser has to show, so those of STS, which stand in
+// presigned URLs, must not open the console.
+type forConsole struct{ box *seal.Box }
+
+func (f forConsole) Seal(plain []byte, context string) ([]byte, error) {
+	return f.box.Seal(plain, "console/"+context)
+}
+
+func (f forConsole) Open(sealed []byte, context string) ([]byte, error) {
+	return f.box.Open(sealed, "console/"+context)
+}
+
+// Permissions for operators, which only users of the account that init created can have.
+const (
+	actionView   = "hive:ViewCluster"
+	actionChange = "hive:ChangeCluster"
+)
+
+// newConsole returns the web console, whose pages ask the AWS API and the operators' operations of this node.
+func (n *Node) newConsole(front *awsd.Server) *console.Server {
+	sealer := forConsole{n.box}
+	return console.New(console.Config{
+		About: console.About{Region: n.cfg.Region, Node: string(n.cfg.Node), Version: Version, Endpoint: n.apiURL()},
+		Users: n.who.users, Keys: n.who.keys, Bearers: access.NewKeys(leased{n.control}, sealer, n.clock.Now), Codec: session.New(sealer),
+		Root: n.rootCaller, SignedIn: n.trail.SignedIn,
+		Calls: front.Calls(console.CallerOf), Objects: front.ServeSession("s3", console.CallerOf),
+		Share: n.share, Events: n.eventsOf, Enter: n.enter, Trace: n.traceFor,
+		MayOperate: n.mayOperate, Operate: n.operateAs,
+		Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+	})
+}
+
+// apiURL returns the address of this node's AWS API.
+func (n *Node) apiURL() string { return "https://" + net.JoinHostPort(n.cfg.Advertise, APIPort) }
+
+// consoleURL returns the address of this node's web console.
+func (n *Node) consoleURL() string {
+	return "https://" + net.JoinHostPort(n.cfg.Advertise, ConsolePort)
+}
+
+// runConsole serves the web console. A node whose port is taken does without it: an earlier version left the port to others.
+func (n *Node) runConsole(front *awsd.Server) func(context.Context) error {
+	return func(ctx context.Context) error {
+		listener, err := net.Listen("tcp", n.bindAddr(":"+ConsolePort))
+		if err != nil {
+			n.log.Warn("this node does without the web console", "cause", err)
+			n.web.trouble.Store(&err)
+			<-ctx.Done()
+			return nil
+		}
+		server := n.newConsole(front)
+		n.web.server.Store(server)
+		defer n.web.server.Store(nil)
+		return server.Run(ctx, listener, n.serverTLS())
+	}
+}
+
+// serveConsoleLink answers `hive console` with a link that signs in once.
+func (n *Node) serveConsoleLink(w http.ResponseWriter, _ *http.Request) {
+	server, trouble := n.web.server.Load(), n.web.trouble.Load()
+	switch {
+	case !console.Built():
+		n.refuseJSON(w, errors.New("this program was built without the web console: `make console build` builds both"))
+	case server != nil:
+		secret, until := server.NewLink()
+		n.sendJSON(w, admin.ConsoleLink{URL: n.consoleURL() + "/", Link: n.consoleURL() + "/sign-in#" + secret, Until: until})
+	case trouble != nil:
+		n.refuseJSON(w, fmt.Errorf("the web console of this node does not run: %w", *trouble))
+	default:
+		n.refuseJSON(w, errors.New("the web console does not run yet: try again in a moment"))
+	}
+}
+
+// mayOperate returns nil for a user of the first account whose policies allow it.
+func (n *Node) mayOperate(ctx context.Context, c *principal.Caller, change bool) error {
+	first, err := n.operator.FirstAccount()
+	if err != nil {
+		return err
+	}
+	if c.Account != string(first) {
+		return protocol.Errorf(http.StatusForbidden, access.CodeDenied, "Only users of the account that began the cluster can be its operators.")
+	}
+	action := actionView
+	if change {
+		action = actionChange
+	}
+	return n.who.authorizer.Authorize(ctx, stsapi.API().Service, c, []protocol.Access{{Action: action, Resource: "*"}})
+}
+
+// operateAs returns the operations of operators. The trail has their changes under the caller.
+func (n *Node) operateAs(c *principal.Caller) http.Handler {
+	return socket.Handler(socket.Config{
+		Operator: n.operators.As(operator.Identity{Name: c.ARN, From: c.SourceIP}), Log: n.log,
+		Others: map[string]http.Handler{
+			"GET /v1/metrics": http.HandlerFunc(n.sendMetrics),
+			"GET /v1/disks":   http.HandlerFunc(n.serveDisks),
+		},
+	})
+}
+
+// eventsOf passes on the events of an account, or of all for "".
+func (n *Node) eventsOf(ctx context.Context, account string, yield func([]byte) error) error {
+	bridge := n.events.now.Load()
+	if bridge == nil {
+		return errNoEvents
+	}
+	want := events.Tail{Now: true}
+	if account != "" {
+		var err error
+		if want.Filter, err = pattern.Parse(`{"account":["` + account + `"]}`); err != nil {
+			return err
+		}
+	}
+	return bridge.Follow(ctx, want, yield)
+}
+
+// serialAction is what AWS asks of whoever connects to a serial console. A screen takes keys too, so it needs the same.
+const serialAction = "ec2-instance-connect:SendSerialConsoleSSHPublicKey"
+
+// enter connects a user to the serial console or the screen of an instance.
+func (n *Node) enter(ctx context.Context, c *principal.Caller, instance, way string) (net.Conn, error) {
+	var i fsm.Instance
+	err := n.control.View(func(v *fsm.View) error {
+		i, _ = fsm.Instances.Get(v, fsm.InstanceID(instance))
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if string(i.Account) != c.Account {
+		return nil, protocol.Errorf(http.StatusBadRequest, "InvalidInstanceID.NotFound", "The instance ID '%s' does not exist", instance)
+	}
+	arn := "arn:aws:ec2:" + n.cfg.Region + ":" + c.Account + ":instance/" + instance
+	if err := n.who.authorizer.Authorize(ctx, ec2api.API().Service, c, []protocol.Access{{Action: serialAction, Resource: arn}}); err != nil {
+		return nil, err
+	}
+	if i.State != fsm.InstanceRunning {
+		return nil, fmt.Errorf("the instance is %s: start it first", i.State)
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	return n.reach(ctx, i, way)
+}
+
+// longestShare is how long a link to an object can work, as in AWS's console.
+const longestShare = 12 * time.Hour
+
+// share returns a presigned link to an object.
+func (n *Node) share(ctx context.Context, c *principal.Caller, in console.ShareRequest) (out console.Shared, err error) {
+	life := time.Duration(in.Seconds) * time.Second
+	if in.Bucket == "" || in.Key == "" || life < time.Second || life > longestShare {
+		return out, protocol.Errorf(http.StatusBadRequest, "InvalidArgument", "Give a bucket, a key, and a time of 1 second to 12 hours.")
+	}
+	keys, err := n.who.tokens.ForLink(c, life)
+	if err != nil {
+		return out, err
+	}
+	now := n.clock.Now()
+	out.Expires = *keys.Expiration
+	query := url.Values{"X-Amz-Expires": {strconv.Itoa(int(out.Expires.Sub(now) / time.Second))}}
+	if in.Version != "" {
+		query.Set("versionId", in.Version)
+	}
+	u := url.URL{Scheme: "https", Host: net.JoinHostPort(n.cfg.Advertise, APIPort), Path: "/" + in.Bucket + "/" + in.Key, RawQuery: query.Encode()}
+	u.RawPath = httpbinding.EscapePath(u.Path, false) // signatures are of more escapes than Go writes
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), http.NoBody)
+	if err != nil {
+		return out, err
+	}
+	credentials := aws.Credentials{AccessKeyID: *keys.AccessKeyId, SecretAccessKey: *keys.SecretAccessKey, SessionToken: *keys.SessionToken}
+	out.URL, _, err = v4.NewSigner().PresignHTTP(ctx, credentials, req, "UNSIGNED-PAYLOAD", "s3", n.cfg.Region, now,
+		func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
+	return out, err
+}

@@ -1,0 +1,42 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"hive/fsm"
+	"hive/internal/words"
+	"hive/node/admin"
+)
+
+const fencedCosts = "A fenced guest has no network, and its disks wait."
+
+// absentGuests names the instances of absent nodes.
+func (d *diagnosis) absentGuests() {
+	for _, a := range d.Absent {
+		if len(a.Fenced) > 0 {
+			d.add(fmt.Sprintf("Instances on %s are fenced or down: %s.", a.Node, words.Listed(a.Fenced)), fencedCosts,
+				"They restart on a node with free capacity if a majority of their volumes' replicas is reachable: "+
+					"see `hive instance why`. Or bring the node back.")
+		}
+		if len(a.Waiting) > 0 {
+			d.add(fmt.Sprintf("Instances wait for the daemon of %s: %s.", a.Node, words.Listed(a.Waiting)),
+				"They cannot be changed, and their disks wait unless the daemon runs.",
+				"Start the daemon, or check its disk and port 8443. After instances.restart-after they restart elsewhere.")
+		}
+		if len(a.Unfenced) > 0 {
+			d.add(fmt.Sprintf("Instances without auto-recovery may still run on %s: %s.", a.Node, words.Listed(a.Unfenced)),
+				"They are never fenced, so they cannot be stopped or started elsewhere while the node is absent.",
+				"Bring the node back."+d.whenLed(fmt.Sprintf(" Or power its host off and run `hive node remove %s`.", a.Node)))
+		}
+	}
+}
+
+// unleased describes a node that cannot renew its lease.
+func (d *diagnosis) unleased(node fsm.NodeID, t admin.Trouble) {
+	what := fmt.Sprintf("%s has been without its lease%s (%s).", node, d.since(t), t.Cause)
+	costs := "Its guests keep running, but cannot be changed."
+	if len(t.Instances) > 0 {
+		what, costs = fmt.Sprintf("%s Fenced instances: %s.", what, words.Listed(t.Instances)), fencedCosts
+	}
+	d.add(what, costs, "Restore the quorum, or check the node's disk and port 8443 in both directions.")
+}

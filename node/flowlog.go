@@ -1,0 +1,111 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"hive/awsd/auth/access"
+	"hive/awsd/auth/principal"
+	"hive/fsm"
+	"hive/net/dataplane"
+	"hive/net/flowlog"
+	"hive/s3/accesslog"
+	"hive/service/events"
+)
+
+// flowLogs writes the records of the flow logs about this node's interfaces.
+func (n *Node) flowLogs(network *dataplane.Dataplane) *flowlog.Writer {
+	return flowlog.New(flowlog.Config{
+		Node: n.cfg.Node, Region: n.cfg.Region, Control: n.control, Flows: network.Flows, Deliver: n.deliverFlows, Log: n.log,
+	})
+}
+
+// deliverTime limits one delivery, so that a destination that hangs does not keep the others waiting for long.
+const deliverTime = 20 * time.Second
+
+// deliverFlows writes a batch to its bucket, unless the bucket's policy denies that, or sends it as events.
+func (n *Node) deliverFlows(ctx context.Context, b flowlog.Batch) error {
+	ctx, cancel := context.WithTimeout(ctx, deliverTime)
+	defer cancel()
+	if b.Log.Bucket == "" {
+		if err := n.maySendFlows(ctx, b.Log); err != nil {
+			return err
+		}
+		return n.sendFlows(ctx, b)
+	}
+	ask := n.flowDelivery(b.Log.Account, b.Log.Bucket, b.Key(n.cfg.Region))
+	ask.UnlessDenied = true
+	if may, err := n.who.authorizer.ServiceMay(ask); err != nil {
+		return err
+	} else if !may {
+		return fmt.Errorf("the policy of the bucket %s denies s3:PutObject to %s", b.Log.Bucket, ask.Service)
+	}
+	text, err := b.Text()
+	if err != nil {
+		return err
+	}
+	return n.putAsOwner(ctx, ask.Principal(), b.Log.Bucket, b.Key(n.cfg.Region), "application/octet-stream", text, accesslog.Grants{})
+}
+
+// flowDelivery returns the request of the log delivery service to write an object with an account's flow logs.
+func (n *Node) flowDelivery(account fsm.AccountID, bucket, key string) access.OnBehalf {
+	return access.OnBehalf{
+		Service: "delivery.logs.amazonaws.com", Action: "s3:PutObject", Resource: "arn:aws:s3:::" + bucket + "/" + key,
+		Source: "arn:aws:logs:" + n.cfg.Region + ":" + string(account) + ":*", Account: account,
+		ACL: "bucket-owner-full-control",
+	}
+}
+
+// admitsFlowLogs implements actions.Needs.AdmitsFlowLogs. The Authorizer reports a policy that cannot be read.
+func (n *Node) admitsFlowLogs(v *fsm.View, account fsm.AccountID, bucket, key string) bool {
+	may, err := n.who.authorizer.ServiceMayIn(v, n.flowDelivery(account, bucket, key))
+	return may && err == nil
+}
+
+// maySendFlows refuses the delivery to a log group unless the flow log's role can be assumed and may write there.
+func (n *Node) maySendFlows(ctx context.Context, x fsm.FlowLog) error {
+	if !x.AsRole {
+		return nil
+	}
+	place := n.cfg.Region + ":" + string(x.Account)
+	c, err := n.who.tokens.AsService(ctx, principal.Service{
+		Name: "vpc-flow-logs.amazonaws.com", SourceAccount: string(x.Account),
+		SourceARN: "arn:aws:ec2:" + place + ":vpc-flow-log/" + string(x.ID),
+	}, x.Role, string(x.ID))
+	if err != nil {
+		return err
+	}
+	return n.mayAct(ctx, c, "logs:PutLogEvents", "arn:aws:logs:"+place+":log-group:"+x.Group+":log-stream:*")
+}
+
+// flowsPerEvent keeps an event well below the largest message of NATS, 1 MiB.
+const flowsPerEvent = 1000
+
+// sendFlows publishes the records as events with the name of the log group.
+func (n *Node) sendFlows(ctx context.Context, b flowlog.Batch) error {
+	bridge := n.events.now.Load()
+	if bridge == nil {
+		return errNoEvents
+	}
+	fields := b.Fields()
+	for first := 0; first < len(b.Records); first += flowsPerEvent {
+		var records []map[string]string
+		for _, r := range b.Records[first:min(first+flowsPerEvent, len(b.Records))] {
+			record := map[string]string{}
+			for i, f := range fields {
+				record[f] = r[i]
+			}
+			records = append(records, record)
+		}
+		err := bridge.Send(ctx, events.Direct{
+			Account: b.Log.Account, Source: "aws.ec2", DetailType: "VPC Flow Log Records", Time: b.Time, Name: fmt.Sprintf("%s %s %d", b.Key(n.cfg.Region), n.cfg.Node, first),
+			Resources: []string{"arn:aws:ec2:" + n.cfg.Region + ":" + string(b.Log.Account) + ":vpc-flow-log/" + string(b.Log.ID)},
+			Detail:    map[string]any{"flow-log-id": string(b.Log.ID), "log-group-name": b.Log.Group, "resource-id": b.Log.Resource, "records": records},
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"hive/fsm"
+	"hive/node/admin"
+)
+
+// instruments implements operator.Instruments. It asks the other nodes over the cluster port, below /observe/.
+type instruments struct{ n *Node }
+
+// observeMax limits the answer of one node, in bytes.
+const observeMax = 16 << 20
+
+// Observe returns what a node measures, with the slow requests since a time.
+func (i instruments) Observe(ctx context.Context, node fsm.NodeID, back time.Duration) admin.Observed {
+	if node == i.n.cfg.Node {
+		return i.n.observed(back)
+	}
+	out := admin.Observed{Node: node}
+	if err := i.n.observe(ctx, node, "all?seconds="+strconv.Itoa(int(back.Seconds())), nil, &out); err != nil {
+		out.Error = err.Error()
+	}
+	return out
+}
+
+// LogLevel tells the level of a node's log, and changes it before if ch has one.
+func (i instruments) LogLevel(ctx context.Context, node fsm.NodeID, ch admin.LogLevelChange) admin.LogLevel {
+	if node == i.n.cfg.Node {
+		return i.n.logLevelOf(ch)
+	}
+	out := admin.LogLevel{Node: node}
+	if err := i.n.observe(ctx, node, "log-level", ch, &out); err != nil {
+		out.Error = err.Error()
+	}
+	return out
+}
+
+func (n *Node) observed(back time.Duration) admin.Observed {
+	now := time.Now()
+	out := admin.Observed{Node: n.cfg.Node, Slow: n.requests.Slow.Since(now.Add(-back))}
+	var page bytes.Buffer
+	if _, err := n.page(now).WriteTo(&page); err != nil {
+		out.Error = err.Error()
+	}
+	out.Metrics = page.String()
+	return out
+}
+
+// observe asks another node. in is sent as JSON.
+func (n *Node) observe(ctx context.Context, node fsm.NodeID, what string, in, out any) error {
+	body, err := n.observeRaw(ctx, node, what, in)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	return json.NewDecoder(io.LimitReader(body, observeMax)).Decode(out)
+}
+
+func (n *Node) observeRaw(ctx context.Context, node fsm.NodeID, what string, in any) (io.ReadCloser, error) {
+	raw, err := json.Marshal(in)
+	if err != nil {
+		return nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+string(node)+"/observe/"+what, bytes.NewReader(raw))
+	if err != nil {
+		return nil, err
+	}
+	resp, err := n.port.Client().Do(req)
+	if err != nil {
+		if inner := (*url.Error)(nil); errors.As(err, &inner) {
+			err = inner.Err // without the address, which means nothing to people
+		}
+		return nil, err
+	}
+	switch resp.StatusCode {
+	case http.StatusOK:
+		return resp.Body, nil
+	case http.StatusNotFound:
+		err = fmt.Errorf("%s has an older version that cannot tell: upgrade it", node)
+	default:
+		err = fmt.Errorf("%s answers %s", node, resp.Status)
+	}
+	_ = resp.Body.Close() // nothing in it matters
+	return nil, err
+}
+
+// serveObserve answers the other nodes.
+func (n *Node) serveObserve(w http.ResponseWriter, r *http.Request) {
+	switch r.PathValue("what") {
+	case "all":
+		seconds, err := strconv.Atoi(r.URL.Query().Get("seconds"))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		n.sendJSON(w, n.observed(time.Duration(seconds)*time.Second))
+	case "files":
+		n.sendJSON(w, n.files(r.Context()))
+	case "log-level":
+		var ch admin.LogLevelChange
+		if err := json.NewDecoder(r.Body).Decode(&ch); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		n.sendJSON(w, n.logLevelOf(ch))
+	default:
+		http.NotFound(w, r)
+	}
+}

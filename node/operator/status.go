@@ -1,0 +1,188 @@
+package operator
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"hive/fsm"
+	"hive/internal/supervise"
+	"hive/node/admin"
+	"hive/node/cluster"
+)
+
+// Status returns the cluster's status as this node knows it. It needs no leader and waits for no disk. With all, it
+// includes the other nodes' health, which may take two seconds.
+func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
+	out := o.cfg.Self.About()
+	warn := func(text string) { out.Warnings = append(out.Warnings, text) }
+	servers := o.groupStatus(ctx, &out)
+	replaying := o.replaying()
+	known, since, ok := o.state.ask(o.readState)
+	switch {
+	case !ok:
+		warn("this node's state has not been readable since " + since.UTC().Format(time.RFC3339) + ": its disk hangs")
+	case known.err != nil && replaying:
+		warn("this node builds its state again and shows it once a leader tells how far it must go")
+	case known.err != nil:
+		return out, known.err
+	case known.cluster.ID == "":
+		warn("this node has not caught up with its cluster yet: is a member reachable?")
+	}
+	out.Warnings = append(out.Warnings, known.keys...)
+	out.Level, out.InUse = fsm.Level, known.cluster.Level
+	out.Formed, out.TargetSize = known.cluster.Formed, known.cluster.TargetSize
+	out.Guests, out.Repair, out.Places = known.guests, known.repair, known.places
+	out.Absent = known.absent
+	out.Backlogs, out.Untold, out.VolumeLogs = known.backlogs, known.untold, known.logs
+	out.Backup, out.Rotating, out.Restored = known.backup, known.rotating, known.restored
+	for _, m := range known.members {
+		out.Members = append(out.Members, o.memberStatus(m, servers))
+	}
+	if all {
+		out.Nodes = o.nodesHealth(ctx, out.Node, out.Members)
+	} else if trouble := o.cfg.Blobs.Trouble(); trouble != nil {
+		warn("this node takes no writes: " + trouble.Error())
+	}
+	return out, nil
+}
+
+// groupStatus adds this node's part in each group to the status, and returns the servers of the control group.
+func (o *Operator) groupStatus(ctx context.Context, out *admin.Status) (control []cluster.Server) {
+	ctx, cancel := context.WithTimeout(ctx, statusPatience)
+	defer cancel()
+	out.Groups = make([]admin.Group, len(o.cfg.Groups))
+	var work supervise.WaitGroup
+	for i, g := range o.cfg.Groups {
+		work.Go(func() {
+			part, servers, err := g.Part(ctx)
+			if err != nil {
+				part = admin.Group{Group: g.ID(), State: admin.StateSilent}
+			}
+			if out.Groups[i] = part; i == 0 {
+				control = servers
+			}
+		})
+	}
+	work.Wait()
+	return control
+}
+
+// replaying tells whether a group is still restoring its state.
+func (s *Service) replaying() bool {
+	return slices.ContainsFunc(s.cfg.Groups, func(g Group) bool {
+		select {
+		case <-g.Ready():
+			return false
+		default:
+			return true
+		}
+	})
+}
+
+// knownState is the part of a status that comes from the replicated state.
+type knownState struct {
+	cluster fsm.Cluster
+	members []fsm.Member
+	guests  *admin.Guests
+	absent  []admin.AbsentGuests
+	repair  admin.Repair
+	places  *admin.Places
+	keys    []string // lost or damaged keys
+	logs    *admin.VolumeLogs
+	backup  *admin.BackupPlan
+
+	restored *admin.Restored
+	rotating []fsm.KeyKind
+	err      error
+
+	backlogs map[string]admin.Backlog // see admin.Status
+	untold   uint64
+}
+
+func (s *Service) readState() (out knownState) {
+	out.err = s.cfg.Control.View(func(v *fsm.View) error {
+		out.cluster, _ = fsm.TheCluster(v)
+		for _, m := range fsm.Members.Scan(v, "") {
+			out.members = append(out.members, m)
+		}
+		var err error
+		if out.restored, err = restoredStatus(v, out.cluster); err != nil {
+			return err
+		}
+		out.guests, out.absent = s.cfg.Self.Guests(v), absentGuests(v)
+		if plan := fsm.BackupPlanOf(v); plan.Every > 0 {
+			told := toldPlan(plan)
+			out.backup = &told
+		}
+		for kind, r := range fsm.KeyRotations.Scan(v, "") {
+			if r.Running() {
+				out.rotating = append(out.rotating, kind)
+			}
+		}
+		if s.cfg.Keys != nil {
+			out.keys = s.cfg.Keys.Trouble(v)
+		}
+		if s.cfg.VolumeLogs != nil {
+			out.logs = s.cfg.VolumeLogs(v)
+		}
+		return nil
+	})
+	if out.err == nil {
+		out.repair, out.err = s.Repair()
+	}
+	if out.err == nil {
+		out.backlogs, out.untold, out.err = s.notifyBacklogs()
+	}
+	out.places = s.cfg.Blobs.Places()
+	return out
+}
+
+func (o *Operator) memberStatus(m fsm.Member, control []cluster.Server) admin.Member {
+	out := admin.Member{
+		Node: m.ID, Addr: m.Addr, Zone: m.Zone, Caps: m.Caps, Version: m.Version, Epoch: m.Acked, Health: o.cfg.Nodes.Seen(m.ID),
+	}
+	switch {
+	case m.GivesInstances():
+		out.Use = admin.UseDraining
+	case !m.TakesInstances():
+		out.Use = admin.UseCordoned
+	}
+	for _, s := range control {
+		if s.Node == m.ID {
+			out.Suffrage = s.Suffrage()
+		}
+	}
+	leader, ok := o.cfg.Groups[0].Leader()
+	out.Leader = ok && leader == m.ID
+	return out
+}
+
+// Repair counts the pending repairs of the blob layer, and tells since when the number of owed shards has not fallen.
+// It compares with its previous call, so the node calls it regularly.
+func (s *Service) Repair() (out admin.Repair, err error) {
+	for _, g := range s.cfg.Groups[1:] {
+		err := g.View(func(v *fsm.View) error {
+			for node, count := range fsm.OwedNodes(v, maxCount) {
+				if out.OwedTo == nil {
+					out.OwedTo = map[fsm.NodeID]int{}
+				}
+				out.Owed, out.OwedTo[node] = out.Owed+count, out.OwedTo[node]+count
+			}
+			fsm.GarbageFrom(v, fsm.BlobID{}, func(fsm.Garbage) bool {
+				out.Garbage++
+				return out.Garbage < maxCount
+			})
+			return nil
+		})
+		if err != nil {
+			return out, err
+		}
+	}
+	out.Since = s.debts.saw(out.Owed, s.cfg.Clock())
+	out.Rotten, out.Unsafe = s.cfg.Blobs.Damage()
+	return out, nil
+}
+
+// maxCount limits the numbers in a status, because counting takes time.
+const maxCount = 100_000

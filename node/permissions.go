@@ -1,0 +1,79 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hive/awsd/api/kmsapi"
+	"hive/awsd/api/s3api"
+	"hive/awsd/auth/policy"
+	"hive/awsd/auth/principal"
+	"hive/awsd/protocol"
+	"hive/fsm"
+)
+
+// mayList returns a function that tells whether a caller may list a bucket (s3:ListBucket).
+func (n *Node) mayList() func(ctx context.Context, c *principal.Caller, bucket, key string) (bool, error) {
+	may := n.may("ListObjectsV2")
+	return func(ctx context.Context, c *principal.Caller, bucket, key string) (bool, error) {
+		return may(ctx, c, &awss3.ListObjectsV2Input{Bucket: &bucket, Prefix: &key})
+	}
+}
+
+// maySee returns a function that tells whether a caller may see the lock of a version. in is the input of the operation
+// that would read it.
+func (n *Node) maySee() func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
+	retention, hold := n.may("GetObjectRetention"), n.may("GetObjectLegalHold")
+	return func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
+		if _, is := in.(*awss3.GetObjectRetentionInput); is {
+			return retention(ctx, c, in)
+		}
+		return hold(ctx, c, in)
+	}
+}
+
+// may returns a function that tells whether a caller may call an operation of S3 with an input.
+func (n *Node) may(operation string) func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
+	service, needs := s3api.API().Service, n.who.needs.Of("s3", operation)
+	return func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
+		return granted(n.who.authorizer.Authorize(ctx, service, c, needs(c, in)))
+	}
+}
+
+// granted separates a denial from the Authorizer's other errors.
+func granted(err error) (bool, error) {
+	if no := (*protocol.Error)(nil); errors.As(err, &no) && no.Status < http.StatusInternalServerError {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// mayUseKey returns a function that tells whether a service may use a KMS key on behalf of a caller. For the delivery
+// of logs and reports, what the key's policy says about the service principal takes precedence over the account.
+func (n *Node) mayUseKey(service string) func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) {
+	api := kmsapi.API().Service
+	return func(ctx context.Context, c *principal.Caller, use principal.KeyUse) (bool, error) {
+		if use.Key == "" && (c.Root || c.Anonymous) { // they have no policies that could deny
+			return true, nil
+		}
+		need, err := n.who.needs.KeyUse(service, c, use)
+		if err != nil {
+			return false, err
+		}
+		if c.Delivery != nil {
+			if effect, err := n.who.authorizer.DeliveryKeyEffect(c, need); err != nil || effect != policy.ImplicitDeny {
+				return effect == policy.Allow, err
+			}
+		}
+		caller := *c // the authorizer writes to it
+		return granted(n.who.authorizer.Authorize(ctx, api, &caller, []protocol.Access{need}))
+	}
+}
+
+// mayPutKeyPolicy is the lockout check of KMS.
+func (n *Node) mayPutKeyPolicy(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error) {
+	return n.who.authorizer.KeyPolicyAllows(v, c, x.Policy, n.who.needs.NextKeyPolicy(v, c, x))
+}

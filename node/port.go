@@ -1,0 +1,103 @@
+package node
+
+import (
+	"net"
+	"net/http"
+	"slices"
+
+	"hive/ebs"
+	"hive/fsm"
+	"hive/internal/trace"
+	"hive/node/cluster"
+	"hive/node/peer"
+)
+
+// listen opens the cluster port. Connections wait until its stage runs.
+func (n *Node) listen() error {
+	var err error
+	n.port, err = peer.Listen(net.JoinHostPort(n.cfg.Bind, ClusterPort), peer.Config{
+		Identity: n.identity, Admit: n.admit, Resolve: n.resolve, Log: n.log, Around: trace.Transport,
+		Public: []string{cluster.JoinPath, cluster.RosterPath}, ExpiryClock: n.clock.Expiry,
+	})
+	if err != nil {
+		return err
+	}
+	n.guests.connects, n.guests.logs = n.port.Stream(protoConnect), n.port.Stream(ebs.Proto)
+	n.guests.hubs = n.port.Stream(ebs.HubProto)
+	return nil
+}
+
+// admit tells whether a node with a certificate of this cluster may use the port. It must be a member. A new node
+// learns the members from the log, which other nodes send to this port. So until then, a certificate is enough.
+func (n *Node) admit(node fsm.NodeID) bool {
+	members, err := n.keptMembers()
+	if err == nil && slices.ContainsFunc(members, func(m fsm.Member) bool { return m.ID == node }) {
+		return true // without a view of the state, because every request of a peer calls this
+	}
+	admitted := true
+	err = n.control.Recall(func(v *fsm.View) error {
+		if admitted = fsm.Members.Has(v, node); !admitted {
+			_, known := fsm.TheCluster(v)
+			admitted = !known
+		}
+		return nil
+	})
+	return admitted || err != nil
+}
+
+// keptMembers returns the members. The list must not be changed.
+func (n *Node) keptMembers() ([]fsm.Member, error) {
+	return n.members.Get(n.control, func(v *fsm.View) (out []fsm.Member, err error) {
+		for _, m := range fsm.Members.Scan(v, "") {
+			out = append(out, m)
+		}
+		return out, nil
+	}, fsm.Members)
+}
+
+// resolve returns the address of a node from gossip, or else from its member record.
+func (n *Node) resolve(node fsm.NodeID) (addr string, ok bool) {
+	if addr, ok = n.gossip.ClusterAddr(node); ok {
+		return addr, true
+	}
+	err := n.control.Recall(func(v *fsm.View) error {
+		m, known := fsm.Members.Get(v, node)
+		addr, ok = m.Addr, known
+		return nil
+	})
+	return addr, ok && err == nil
+}
+
+// peerHandler returns the HTTP API between nodes. Each package has its own path.
+func (n *Node) peerHandler() http.Handler {
+	mux := http.NewServeMux()
+	door := &cluster.Door{Registry: n.registry, Sealer: n.box, SealKeys: n.box.Keys}
+	mux.Handle("POST "+cluster.JoinPath, door)
+	mux.HandleFunc("POST "+cluster.RejoinPath, door.ServeRoster)
+	mux.HandleFunc("GET "+cluster.RosterPath, n.serveRoster)
+	for _, g := range n.groups {
+		mux.Handle("/raft/"+string(g.id)+"/", g.Handler())
+	}
+	mux.Handle("/shard/", http.HandlerFunc(n.blobs.ServeHTTP))
+	mux.Handle("/volume/", &n.guests.volumeCalls)
+	mux.Handle("/instance/", &n.guests.instanceCalls)
+	mux.HandleFunc("POST /leases", n.lease.witness.serveGrants)
+	mux.HandleFunc("GET /leases/{node}", n.lease.witness.serveApplied)
+	mux.HandleFunc("GET /cpu-baseline/{name}", n.serveBaseline)
+	mux.Handle("/points/", n.watch.points)
+	mux.HandleFunc("GET /digest/{group}", n.serveDigest)
+	mux.HandleFunc("GET /health", n.serveHealth)
+	mux.HandleFunc("GET /clock", n.serveClock)
+	mux.HandleFunc("GET /keys", n.serveKeys)
+	mux.HandleFunc("GET /keys/seal", n.serveSealKeys)
+	mux.HandleFunc("POST /observe/{what}", n.serveObserve)
+	mux.HandleFunc("GET /program", n.serveProgram)
+	mux.HandleFunc("GET /era", n.serveEra)
+	mux.HandleFunc("GET /recovery", n.serveLogEnds)
+	mux.HandleFunc("POST /recovery", n.takeOrder)
+	mux.HandleFunc("POST /restart", n.serveAgain)
+	mux.HandleFunc("POST /hold", n.serveHold)
+	mux.HandleFunc("DELETE /hold", n.serveHold)
+	mux.HandleFunc("POST /savelog", n.serveSaveLog)
+	return mux
+}

@@ -1,0 +1,41 @@
+package node
+
+import (
+	"crypto/rand"
+
+	"hive/fsm"
+	"hive/service/cloudwatch"
+	"hive/service/cloudwatch/points"
+)
+
+// pointsDir has the file with the data points of metrics, in the node's directory.
+const pointsDir = "metrics"
+
+// watching has the parts of CloudWatch.
+type watching struct {
+	points  *points.Store
+	service *cloudwatch.Service
+}
+
+func (n *Node) newWatching() watching {
+	store := points.New(points.Config{
+		Node: n.cfg.Node, Dir: n.dir.path(pointsDir), Client: n.port.Client(), Members: n.allMembers, Alive: n.alive, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Log: n.log,
+	})
+	return watching{store, cloudwatch.New(cloudwatch.Config{
+		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Points: store, Actions: alarmActions{n}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+	})}
+}
+
+// allMembers returns the cluster's nodes.
+func (n *Node) allMembers() (out []fsm.NodeID) {
+	err := n.control.Recall(func(v *fsm.View) error {
+		for id := range fsm.Members.Scan(v, "") {
+			out = append(out, id)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil // the state is closed
+	}
+	return out
+}

@@ -1,0 +1,101 @@
+package autoscaling
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/fsm"
+)
+
+// newestFirst returns the key by which activities are listed.
+func newestFirst(a fsm.ScalingActivity) string {
+	return fmt.Sprintf("%016x %016x %s", uint64(1<<62-a.Began), uint64(1<<62)-a.Number, a.ID)
+}
+
+// DescribeScalingActivities returns what was done to groups, the newest first.
+func (s *Service) DescribeScalingActivities(ctx context.Context, c *principal.Caller, in *sdk.DescribeScalingActivitiesInput) (*sdk.DescribeScalingActivitiesOutput, error) {
+	var groups map[string]fsm.ScalingGroup
+	within, rest, err := startsWithin(in.Filters)
+	if err != nil {
+		return nil, err
+	}
+	asked := *in
+	asked.Filters = rest
+	rows, next, err := operation.List(ctx, s.steps, &asked, operation.Listing[fsm.ScalingActivity]{
+		Filters: operation.Filters[fsm.ScalingActivity]{Names: map[string]func(fsm.ScalingActivity) []string{
+			"Status": func(a fsm.ScalingActivity) []string { return []string{a.Status} },
+		}},
+		Limits: pages, Key: newestFirst,
+		Rows: func(v *fsm.View) (rows []fsm.ScalingActivity, err error) {
+			groups = map[string]fsm.ScalingGroup{}
+			name := aws.ToString(in.AutoScalingGroupName)
+			if name != "" && !fsm.ScalingGroups.Has(v, fsm.ScalingGroupKey(account(c), name)) {
+				if aws.ToBool(in.IncludeDeletedGroups) {
+					return nil, nil // their history is deleted with them
+				}
+				_, err = s.groupOf(v, account(c), name)
+				return nil, err
+			}
+			for _, g := range fsm.ScalingGroups.Scan(v, fsm.ScalingGroupKey(account(c), name)) {
+				if name != "" && g.Name != name {
+					continue
+				}
+				groups[g.Name] = g
+				for _, a := range fsm.ScalingActivities.Scan(v, fsm.Key(string(g.Account), g.Name, "")) {
+					if within(a.Began) && among(in.ActivityIds, a.ID) {
+						rows = append(rows, a)
+					}
+				}
+			}
+			return rows, nil
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &sdk.DescribeScalingActivitiesOutput{NextToken: next, Activities: operation.Each(rows, func(a fsm.ScalingActivity) types.Activity {
+		g := groups[a.GroupName]
+		return s.activityOut(&g, a)
+	})}, nil
+}
+
+// startsWithin returns what the filters for start times say, and the other filters.
+func startsWithin(filters []types.Filter) (within func(ms int64) bool, rest []types.Filter, err error) {
+	from, to := int64(math.MinInt64), int64(math.MaxInt64)
+	for _, f := range filters {
+		bound := map[string]*int64{"StartTimeLowerBound": &from, "StartTimeUpperBound": &to}[aws.ToString(f.Name)]
+		if bound == nil {
+			rest = append(rest, f)
+			continue
+		}
+		if len(f.Values) != 1 {
+			return nil, nil, invalid("The filter '%s' takes one value.", *f.Name)
+		}
+		t, err := time.Parse(time.RFC3339, f.Values[0])
+		if err != nil {
+			return nil, nil, invalid("The filter '%s' takes a time such as 2030-01-02T15:04:05Z.", *f.Name)
+		}
+		*bound = t.UnixMilli()
+	}
+	return func(ms int64) bool { return from <= ms && ms <= to }, rest, nil
+}
+
+func (s *Service) activityOut(g *fsm.ScalingGroup, a fsm.ScalingActivity) types.Activity {
+	progress := map[string]int32{fsm.ActivityWaits: 0, fsm.ActivityPreService: 30, fsm.ActivityInProgress: 50}
+	out := types.Activity{
+		ActivityId: &a.ID, AutoScalingGroupName: &a.GroupName, AutoScalingGroupARN: aws.String(g.ARN(s.cfg.Region)), Cause: &a.Cause, Description: &a.Description, Details: given(a.Details),
+		StartTime: aws.Time(time.UnixMilli(a.Began).UTC()), EndTime: moment(a.Ended), StatusCode: types.ScalingActivityStatusCode(a.Status), StatusMessage: given(a.Message), Progress: aws.Int32(100),
+	}
+	if a.Ended == 0 {
+		out.Progress = aws.Int32(progress[a.Status])
+	}
+	return out
+}

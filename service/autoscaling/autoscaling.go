@@ -1,0 +1,131 @@
+// Package autoscaling answers the operations of Amazon EC2 Auto Scaling, and keeps the groups at their sizes. What is wanted and what was
+// done are records. Instances are launched and terminated by the operations of EC2, which are handed in.
+package autoscaling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+
+	"hive/awsd/api/autoscalingapi"
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/awsd/protocol"
+	"hive/fsm"
+)
+
+// Compute has the operations of EC2. Those that can use KMS keys act as the group's role.
+type Compute interface {
+	// Launch runs instances. They also get tags that only services can give. A dry run has the error DryRunOperation if it would succeed.
+	Launch(ctx context.Context, by Launcher, in *ec2.RunInstancesInput, tags []fsm.Tag) ([]fsm.InstanceID, error)
+	// Terminate ends an instance, also one that is protected from termination.
+	Terminate(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
+	Start(ctx context.Context, by Launcher, id fsm.InstanceID) error
+	Stop(ctx context.Context, account fsm.AccountID, id fsm.InstanceID) error
+	// Impaired returns those of an account's instances whose status checks fail, with the time that each has until it may be replaced: that of a
+	// lost node is started on another one first.
+	Impaired(ctx context.Context, account fsm.AccountID) (map[fsm.InstanceID]time.Duration, error)
+}
+
+// Config is what a Service needs.
+type Config struct {
+	Region  string
+	Control operation.Group // the control group
+	Leads   func() bool     // whether this node leads it, and so keeps the groups at their sizes
+	Changed func(...fsm.AnyTable) <-chan struct{}
+	Compute Compute
+	Types   InstanceTypes
+	Metrics Metrics
+	Targets Targets
+	Roles   Roles
+	Clock   func() time.Time
+	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
+	ExpiryClock func() time.Time
+	Rand        io.Reader // safe for concurrent use
+	Log         *slog.Logger
+}
+
+// Service answers the operations: one method for each.
+type Service struct {
+	cfg   Config
+	steps *operation.Steps
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	if cfg.ExpiryClock == nil {
+		cfg.ExpiryClock = cfg.Clock
+	}
+	return &Service{cfg, operation.NewSteps(cfg.Control, autoscalingapi.API().Service, refusal)}
+}
+
+// refusal puts a refusal of the state machine into the words of Auto Scaling.
+func refusal(err error) error {
+	var refused *fsm.Error
+	switch {
+	case !errors.As(err, &refused):
+		return err
+	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
+		return bad("LimitExceeded", "The maximum number of Auto Scaling groups has already been reached: %d. Ask the operator of this region for more.", refused.Limit)
+	case errors.Is(err, fsm.ErrConflict):
+		return protocol.Errorf(http.StatusInternalServerError, "ResourceContention", "You already have a pending update to an Amazon EC2 Auto Scaling resource (for example, an Auto Scaling group, instance, or load balancer).")
+	case errors.Is(err, fsm.ErrInvalid) && refused.Kind == fsm.KindCommand:
+		return invalid("The request changes more than one command can hold: name fewer instances or tags at once.")
+	}
+	return fmt.Errorf("no words of Auto Scaling for this refusal: %w", err)
+}
+
+func bad(code, format string, args ...any) *protocol.Error {
+	return protocol.Errorf(http.StatusBadRequest, code, format, args...)
+}
+
+func invalid(format string, args ...any) *protocol.Error {
+	return bad("ValidationError", format, args...)
+}
+
+func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
+
+// root returns the root user of an account, as whom its groups call other services.
+func (s *Service) root(owner fsm.AccountID) *principal.Caller {
+	return &principal.Caller{Account: string(owner), ARN: principal.RootARN(string(owner)), UserID: string(owner), Root: true, Region: s.cfg.Region}
+}
+
+func moment(ms int64) *time.Time {
+	if ms == 0 {
+		return nil
+	}
+	return aws.Time(time.UnixMilli(ms).UTC())
+}
+
+func given(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+// newID draws a UUID.
+func (s *Service) newID() (string, error) {
+	var b [16]byte
+	if _, err := io.ReadFull(s.cfg.Rand, b[:]); err != nil {
+		return "", fmt.Errorf("draw an id: %w", err)
+	}
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil
+}
+
+// change lets choose decide on the newest state, and records what it has decided.
+func (s *Service) change(ctx context.Context, choose func(*fsm.Draft) error) error {
+	return s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
+		d := fsm.NewDraft(v)
+		err := choose(d)
+		return d.Command(), err
+	})
+}

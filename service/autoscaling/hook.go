@@ -1,0 +1,233 @@
+package autoscaling
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+
+	"hive/awsd/auth/principal"
+	"hive/fsm"
+)
+
+const (
+	onLaunch    = "autoscaling:EC2_INSTANCE_LAUNCHING"
+	onTerminate = "autoscaling:EC2_INSTANCE_TERMINATING"
+
+	proceed = "CONTINUE"
+	abandon = "ABANDON"
+
+	pendingWait     = string(types.LifecycleStatePendingWait)
+	terminatingWait = string(types.LifecycleStateTerminatingWait)
+	midway          = string(types.ScalingActivityStatusCodeMidLifecycleAction)
+
+	heartbeat    = 3600   // seconds, unless the hook says otherwise
+	longestHooks = 172800 // seconds that heartbeats can add up to
+)
+
+// checkHook refuses what no hook can be, and completes the rest.
+func checkHook(h *types.LifecycleHookSpecification) error {
+	switch {
+	case aws.ToString(h.LifecycleTransition) != onLaunch && aws.ToString(h.LifecycleTransition) != onTerminate:
+		return invalid("Valid lifecycle transitions are: [%s, %s].", onLaunch, onTerminate)
+	case aws.ToString(h.NotificationTargetARN) != "" || aws.ToString(h.RoleARN) != "":
+		return invalid("The parameter NotificationTargetARN is not supported: leave it out, and RoleARN too. An event tells of each instance that waits.")
+	case h.DefaultResult != nil && *h.DefaultResult != proceed && *h.DefaultResult != abandon:
+		return invalid("Valid default results are: [%s, %s].", proceed, abandon)
+	case h.HeartbeatTimeout != nil && (*h.HeartbeatTimeout < 30 || *h.HeartbeatTimeout > 7200):
+		return invalid("The heartbeat timeout must be between 30 and 7200 seconds.")
+	}
+	h.DefaultResult, h.HeartbeatTimeout = cmp.Or(h.DefaultResult, aws.String(abandon)), cmp.Or(h.HeartbeatTimeout, aws.Int32(heartbeat))
+	h.NotificationTargetARN, h.RoleARN = nil, nil
+	return nil
+}
+
+// PutLifecycleHook has instances wait when they are launched or terminated, until somebody lets them go on.
+func (s *Service) PutLifecycleHook(ctx context.Context, c *principal.Caller, in *sdk.PutLifecycleHookInput) (*sdk.PutLifecycleHookOutput, error) {
+	return &sdk.PutLifecycleHookOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+		g, err := s.group(d, c, *in.AutoScalingGroupName)
+		if err != nil {
+			return err
+		}
+		h := types.LifecycleHookSpecification{
+			LifecycleHookName: in.LifecycleHookName, LifecycleTransition: in.LifecycleTransition, DefaultResult: in.DefaultResult, HeartbeatTimeout: in.HeartbeatTimeout,
+			NotificationMetadata: in.NotificationMetadata, NotificationTargetARN: in.NotificationTargetARN, RoleARN: in.RoleARN,
+		}
+		if have, ok := fsm.ScalingParts.Get(d.View(), fsm.ScalingPartKey(g.Account, g.Name, fsm.ScalingHook, *in.LifecycleHookName)); ok {
+			old, err := read[types.LifecycleHookSpecification](&have)
+			if err != nil {
+				return err
+			}
+			h.LifecycleTransition, h.DefaultResult, h.HeartbeatTimeout = cmp.Or(h.LifecycleTransition, old.LifecycleTransition), cmp.Or(h.DefaultResult, old.DefaultResult), cmp.Or(h.HeartbeatTimeout, old.HeartbeatTimeout)
+			h.NotificationMetadata = cmp.Or(h.NotificationMetadata, old.NotificationMetadata)
+		}
+		return s.putHook(d, &g, h)
+	})
+}
+
+func (s *Service) putHook(d *fsm.Draft, g *fsm.ScalingGroup, h types.LifecycleHookSpecification) error {
+	if err := checkHook(&h); err != nil {
+		return err
+	}
+	_, err := s.put(d, g, fsm.ScalingHook, *h.LifecycleHookName, h)
+	return err
+}
+
+// DeleteLifecycleHook deletes a hook. Instances that wait for it go on: those that are launched are abandoned.
+func (s *Service) DeleteLifecycleHook(ctx context.Context, c *principal.Caller, in *sdk.DeleteLifecycleHookInput) (*sdk.DeleteLifecycleHookOutput, error) {
+	return &sdk.DeleteLifecycleHookOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+		l, err := s.see(d, account(c), *in.AutoScalingGroupName)
+		if err != nil {
+			return err
+		}
+		key := fsm.ScalingPartKey(l.Account, l.Name, fsm.ScalingHook, *in.LifecycleHookName)
+		if _, ok := fsm.ScalingParts.Read(d, key); !ok {
+			return invalid("No Lifecycle Hook found with name %s", *in.LifecycleHookName)
+		}
+		fsm.ScalingParts.Remove(d, key)
+		for i := range l.members {
+			m := &l.members[i]
+			for j := range m.Hooks {
+				if h := &m.Hooks[j]; h.Name == *in.LifecycleHookName {
+					h.Deadline, h.Abandon, l.changed[m.Instance] = l.now.UnixMilli(), !m.Ends(), true
+				}
+			}
+		}
+		l.save()
+		return nil
+	})
+}
+
+// DescribeLifecycleHooks describes the hooks of a group.
+func (s *Service) DescribeLifecycleHooks(ctx context.Context, c *principal.Caller, in *sdk.DescribeLifecycleHooksInput) (*sdk.DescribeLifecycleHooksOutput, error) {
+	all, _, err := s.parts(ctx, c, in, fsm.ScalingHook, in.AutoScalingGroupName, in.LifecycleHookNames)
+	if err != nil {
+		return nil, err
+	}
+	out, err := describe(all, func(p *fsm.ScalingPart, h *types.LifecycleHook) {
+		h.AutoScalingGroupName, h.GlobalTimeout = &p.GroupName, aws.Int32(min(longestHooks, 100**h.HeartbeatTimeout))
+	})
+	return &sdk.DescribeLifecycleHooksOutput{LifecycleHooks: out}, err
+}
+
+// hold has an instance wait for the hooks of a transition, and reports whether there are any.
+func (l *look) hold(m *fsm.ScalingMember, transition string) (bool, error) {
+	m.Hooks = nil
+	for _, p := range partsOf(l.d.View(), &l.ScalingGroup, fsm.ScalingHook) {
+		h, err := read[types.LifecycleHookSpecification](&p)
+		if err != nil {
+			return false, err
+		}
+		if *h.LifecycleTransition != transition {
+			continue
+		}
+		token, err := l.newID()
+		if err != nil {
+			return false, err
+		}
+		after := func(seconds int32) int64 { return l.now.Add(time.Duration(seconds) * time.Second).UnixMilli() }
+		m.Hooks = append(m.Hooks, fsm.HookWait{
+			Name: p.Name, Token: token, Deadline: after(*h.HeartbeatTimeout), Limit: after(min(longestHooks, 100**h.HeartbeatTimeout)), Abandon: *h.DefaultResult == abandon, Metadata: aws.ToString(h.NotificationMetadata),
+		})
+	}
+	return len(m.Hooks) > 0, nil
+}
+
+// release lets an instance go on whose hooks are all over.
+func (l *look) release(m *fsm.ScalingMember) error {
+	for _, h := range m.Hooks {
+		if l.now.UnixMilli() < h.Deadline {
+			continue
+		}
+		if h.Abandon && !m.Ends() {
+			return l.abandoned(m, h, "Heartbeat Timeout")
+		}
+		m.Hooks = slices.DeleteFunc(slices.Clone(m.Hooks), func(o fsm.HookWait) bool { return o.Token == h.Token })
+		l.changed[m.Instance] = true
+	}
+	switch {
+	case len(m.Hooks) > 0:
+	case m.Ends():
+		l.enter(m, strings.TrimSuffix(m.State, ":Wait"))
+	case m.Warmed():
+		l.enter(m, warmedProceed)
+	default:
+		l.complete(m, inService)
+	}
+	return nil
+}
+
+// abandoned has an instance terminated that was not to be put into service.
+func (l *look) abandoned(m *fsm.ScalingMember, h fsm.HookWait, why string) error {
+	l.finish(m, fsm.ActivityCancelled, "Instance failed to complete user's Lifecycle Action: Lifecycle Action with token "+h.Token+" was abandoned: "+why)
+	l.failed()
+	_, err := l.end(m, l.out("a lifecycle action that was abandoned."))
+	return err
+}
+
+// waited is how a request names a hook that an instance waits for: by the instance or by the token.
+type waited struct{ group, hook, instance, token *string }
+
+// waiting finds the hook that a request means, and has change decide about it.
+func (s *Service) waiting(ctx context.Context, c *principal.Caller, x waited, change func(l *look, m *fsm.ScalingMember, h int) error) error {
+	return s.change(ctx, func(d *fsm.Draft) error {
+		l, err := s.see(d, account(c), *x.group)
+		if err != nil {
+			return err
+		}
+		for i := range l.members {
+			m := &l.members[i]
+			for j, h := range m.Hooks {
+				if h.Name == *x.hook && (x.token != nil && h.Token == *x.token || x.token == nil && aws.ToString(x.instance) == string(m.Instance)) {
+					if err := change(l, m, j); err != nil {
+						return err
+					}
+					l.save()
+					return nil
+				}
+			}
+		}
+		if x.token != nil {
+			return invalid("No active Lifecycle Action found with token %s", *x.token)
+		}
+		return invalid("No active Lifecycle Action found with instance ID %s", aws.ToString(x.instance))
+	})
+}
+
+// CompleteLifecycleAction lets an instance go on, or has it terminated.
+func (s *Service) CompleteLifecycleAction(ctx context.Context, c *principal.Caller, in *sdk.CompleteLifecycleActionInput) (*sdk.CompleteLifecycleActionOutput, error) {
+	if r := strings.ToUpper(*in.LifecycleActionResult); r != proceed && r != abandon {
+		return nil, invalid("Valid lifecycle action results are: [%s, %s].", proceed, abandon)
+	}
+	return &sdk.CompleteLifecycleActionOutput{}, s.waiting(ctx, c, waited{in.AutoScalingGroupName, in.LifecycleHookName, in.InstanceId, in.LifecycleActionToken}, func(l *look, m *fsm.ScalingMember, h int) error {
+		if strings.EqualFold(*in.LifecycleActionResult, abandon) {
+			if !m.Ends() {
+				return l.abandoned(m, m.Hooks[h], "Lifecycle Action Completed with ABANDON Result")
+			}
+			m.Hooks = m.Hooks[:1] // a termination waits for no other hook either
+			h = 0
+		}
+		m.Hooks, l.changed[m.Instance] = slices.Delete(slices.Clone(m.Hooks), h, h+1), true
+		return l.release(m)
+	})
+}
+
+// RecordLifecycleActionHeartbeat gives an instance more time.
+func (s *Service) RecordLifecycleActionHeartbeat(ctx context.Context, c *principal.Caller, in *sdk.RecordLifecycleActionHeartbeatInput) (*sdk.RecordLifecycleActionHeartbeatOutput, error) {
+	return &sdk.RecordLifecycleActionHeartbeatOutput{}, s.waiting(ctx, c, waited{in.AutoScalingGroupName, in.LifecycleHookName, in.InstanceId, in.LifecycleActionToken}, func(l *look, m *fsm.ScalingMember, h int) error {
+		p, _ := fsm.ScalingParts.Get(l.d.View(), fsm.ScalingPartKey(l.Account, l.Name, fsm.ScalingHook, m.Hooks[h].Name))
+		def, err := read[types.LifecycleHookSpecification](&p)
+		if err != nil {
+			return err
+		}
+		m.Hooks = slices.Clone(m.Hooks)
+		m.Hooks[h].Deadline = min(m.Hooks[h].Limit, l.now.Add(time.Duration(*def.HeartbeatTimeout)*time.Second).UnixMilli())
+		l.changed[m.Instance] = true
+		return nil
+	})
+}

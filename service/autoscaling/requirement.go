@@ -1,0 +1,149 @@
+package autoscaling
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"hive/awsd/auth/principal"
+	"hive/awsd/protocol"
+	"hive/ec2/launchtemplate"
+	"hive/fsm"
+	"hive/internal/order"
+)
+
+// InstanceTypes has the operations of EC2 that tell which instance types the cluster can run.
+type InstanceTypes interface {
+	GetInstanceTypesFromInstanceRequirements(context.Context, *principal.Caller, *ec2.GetInstanceTypesFromInstanceRequirementsInput) (*ec2.GetInstanceTypesFromInstanceRequirementsOutput, error)
+	DescribeInstanceTypes(context.Context, *principal.Caller, *ec2.DescribeInstanceTypesInput) (*ec2.DescribeInstanceTypesOutput, error)
+}
+
+// Values of DesiredCapacityType.
+const (
+	inUnits  = "units"
+	inVCPUs  = "vcpu"
+	inMemory = "memory-mib"
+)
+
+const maxRequirements = 4 // overrides that have some
+
+func hasRequirements(o types.LaunchTemplateOverrides) bool { return o.InstanceRequirements != nil }
+
+// byAttributes tells whether a group chooses its instance types by requirements.
+func byAttributes(d *definition) bool { return slices.ContainsFunc(overridesOf(d), hasRequirements) }
+
+func capacityType(d *definition) string { return cmp.Or(aws.ToString(d.DesiredCapacityType), inUnits) }
+
+// checkRequirements refuses what cannot be combined with instance requirements, and what needs them. EC2 checks the requirements themselves.
+func checkRequirements(d *definition) error {
+	all, strategy := overridesOf(d), "prioritized"
+	switch kind := capacityType(d); {
+	case kind != inUnits && kind != inVCPUs && kind != inMemory:
+		return invalid("Valid desired capacity types are: [%s, %s, %s].", inUnits, inVCPUs, inMemory)
+	case byAttributes(d):
+		if len(all) > maxRequirements || slices.ContainsFunc(all, func(o types.LaunchTemplateOverrides) bool { return !hasRequirements(o) || o.InstanceType != nil }) {
+			return invalid("If one override has InstanceRequirements, each must have them and no InstanceType, and there can be at most %d.", maxRequirements)
+		}
+		strategy = "lowest-price"
+	case kind != inUnits:
+		return invalid("The DesiredCapacityType %s needs overrides with InstanceRequirements: add them, or set it to %s.", kind, inUnits)
+	}
+	if p := d.MixedInstancesPolicy; p != nil && p.InstancesDistribution != nil && cmp.Or(aws.ToString(p.InstancesDistribution.OnDemandAllocationStrategy), strategy) != strategy {
+		return invalid("The OnDemandAllocationStrategy must be %s with these overrides.", strategy)
+	}
+	return nil
+}
+
+// recipes returns the recipes of a definition, with one for each type that meets requirements.
+func (s *Service) recipes(ctx context.Context, owner fsm.AccountID, d *definition) ([]recipe, error) {
+	all := recipesOf(d)
+	if !byAttributes(d) {
+		return all, nil
+	}
+	meets := map[string]recipe{}
+	for _, r := range slices.Backward(all) { // the first override that a type meets counts
+		names, err := s.typesFor(ctx, owner, r)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			r.typ = *name.InstanceType
+			meets[r.typ] = r
+		}
+	}
+	known, err := s.cfg.Types.DescribeInstanceTypes(ctx, s.root(owner), &ec2.DescribeInstanceTypesInput{})
+	if err != nil {
+		return nil, err
+	}
+	order.Stable(known.InstanceTypes, cheaper)
+	var out []recipe
+	for _, t := range known.InstanceTypes {
+		if r, ok := meets[string(t.InstanceType)]; ok {
+			out = append(out, r)
+		}
+	}
+	if len(out) == 0 {
+		return nil, invalid("The InstanceRequirements are not valid. No instance type that the cluster can run meets them: try them with get-instance-types-from-instance-requirements.")
+	}
+	return out, nil
+}
+
+// cheaper orders instance types by what they take of the cluster, for they have no price: GPUs, then vCPUs, then memory. Current generations come
+// before previous ones of the same size.
+func cheaper(a, b ec2types.InstanceTypeInfo) int {
+	cost := func(t *ec2types.InstanceTypeInfo) []int64 {
+		gpus, previous := int64(0), int64(1)
+		if t.GpuInfo != nil {
+			gpus = int64(aws.ToInt32(t.GpuInfo.TotalGpuMemoryInMiB))
+		}
+		if aws.ToBool(t.CurrentGeneration) {
+			previous = 0
+		}
+		return []int64{gpus, int64(*t.VCpuInfo.DefaultVCpus), *t.MemoryInfo.SizeInMiB, previous}
+	}
+	return slices.Compare(cost(&a), cost(&b))
+}
+
+// typesFor returns the types that meet a recipe's requirements and can run its image.
+func (s *Service) typesFor(ctx context.Context, owner fsm.AccountID, r recipe) ([]ec2types.InstanceTypeInfoFromInstanceRequirements, error) {
+	in := &ec2.GetInstanceTypesFromInstanceRequirementsInput{VirtualizationTypes: []ec2types.VirtualizationType{ec2types.VirtualizationTypeHvm}}
+	raw, err := json.Marshal(r.needs) // both services have types of their own for the same structure
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(raw, &in.InstanceRequirements); err != nil {
+		return nil, err
+	}
+	err = s.steps.Read(ctx, func(v *fsm.View) error {
+		full, err := launchtemplate.Join(v, owner, r.launch())
+		if err != nil {
+			return malformed(err)
+		}
+		id := fsm.ImageID(aws.ToString(full.ImageId))
+		image, ok := fsm.Images.Get(v, id)
+		if !ok || !image.LaunchableBy(owner) {
+			return invalid("You must use a valid fully-formed launch template. The image id '[%s]' does not exist", id)
+		}
+		in.ArchitectureTypes = []ec2types.ArchitectureType{ec2types.ArchitectureType(image.Arch)}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	found, err := s.cfg.Types.GetInstanceTypesFromInstanceRequirements(ctx, s.root(owner), in)
+	if e := (*protocol.Error)(nil); errors.As(err, &e) && e.Status < http.StatusInternalServerError {
+		return nil, invalid("The InstanceRequirements are not valid. %s", e.Message)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return found.InstanceTypes, nil
+}

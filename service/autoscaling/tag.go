@@ -1,0 +1,126 @@
+package autoscaling
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/fsm"
+	"hive/internal/order"
+)
+
+// taggedType is the only type of resource that has tags here.
+const taggedType = "auto-scaling-group"
+
+// newTags checks the tags of a new group.
+func (s *Service) newTags(tags []types.Tag) ([]fsm.ScalingTag, error) {
+	return s.retag(nil, tags)
+}
+
+// retag returns tags with further ones, which replace those of the same key.
+func (s *Service) retag(have []fsm.ScalingTag, more []types.Tag) ([]fsm.ScalingTag, error) {
+	var given, all []fsm.Tag
+	out := slices.Clone(have)
+	for _, t := range more {
+		tag := fsm.ScalingTag{Tag: fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)}, Propagate: aws.ToBool(t.PropagateAtLaunch)}
+		given = append(given, tag.Tag)
+		out = append(slices.DeleteFunc(out, func(o fsm.ScalingTag) bool { return o.Tag.Key == tag.Tag.Key }), tag)
+	}
+	codes := &s.steps.Service.Parameters
+	if err := operation.CheckTags(codes, given); err != nil {
+		return nil, err
+	}
+	for _, t := range out {
+		all = append(all, t.Tag)
+	}
+	if err := operation.CheckTags(codes, all); err != nil { // how many they are together
+		return nil, err
+	}
+	order.By(out, func(a, b fsm.ScalingTag) int { return strings.Compare(a.Tag.Key, b.Tag.Key) })
+	return out, nil
+}
+
+func tagOut(group string, t fsm.ScalingTag) types.TagDescription {
+	return types.TagDescription{ResourceId: &group, ResourceType: aws.String(taggedType), Key: &t.Tag.Key, Value: &t.Tag.Value, PropagateAtLaunch: &t.Propagate}
+}
+
+// changeTags changes the tags of the groups that a request names.
+func (s *Service) changeTags(ctx context.Context, c *principal.Caller, tags []types.Tag, change func(have []fsm.ScalingTag, named []types.Tag) ([]fsm.ScalingTag, error)) error {
+	named := map[string][]types.Tag{}
+	var groups []string
+	for _, t := range tags {
+		if aws.ToString(t.ResourceType) != taggedType || aws.ToString(t.ResourceId) == "" {
+			return invalid("Each tag needs the ResourceType %s, and the name of the group as its ResourceId.", taggedType)
+		}
+		if named[*t.ResourceId] == nil {
+			groups = append(groups, *t.ResourceId)
+		}
+		named[*t.ResourceId] = append(named[*t.ResourceId], t)
+	}
+	return s.change(ctx, func(d *fsm.Draft) error {
+		for _, name := range groups {
+			g, ok := fsm.ScalingGroups.Read(d, fsm.ScalingGroupKey(account(c), name))
+			if !ok {
+				return invalid("AutoScalingGroup not found - AutoScaling Group %s not found", name)
+			}
+			var err error
+			if g.Tags, err = change(g.Tags, named[name]); err != nil {
+				return err
+			}
+			fsm.ScalingGroups.Save(d, g.Key(), g)
+		}
+		return nil
+	})
+}
+
+// CreateOrUpdateTags gives tags to groups. Instances that run already do not get them.
+func (s *Service) CreateOrUpdateTags(ctx context.Context, c *principal.Caller, in *sdk.CreateOrUpdateTagsInput) (*sdk.CreateOrUpdateTagsOutput, error) {
+	return &sdk.CreateOrUpdateTagsOutput{}, s.changeTags(ctx, c, in.Tags, s.retag)
+}
+
+// DeleteTags takes tags from groups. A value that is given has to match.
+func (s *Service) DeleteTags(ctx context.Context, c *principal.Caller, in *sdk.DeleteTagsInput) (*sdk.DeleteTagsOutput, error) {
+	return &sdk.DeleteTagsOutput{}, s.changeTags(ctx, c, in.Tags, func(have []fsm.ScalingTag, named []types.Tag) ([]fsm.ScalingTag, error) {
+		return slices.DeleteFunc(slices.Clone(have), func(t fsm.ScalingTag) bool {
+			return slices.ContainsFunc(named, func(o types.Tag) bool {
+				return *o.Key == t.Tag.Key && (aws.ToString(o.Value) == "" || *o.Value == t.Tag.Value)
+			})
+		}), nil
+	})
+}
+
+// tagRow is a tag of a group.
+type tagRow struct {
+	fsm.ScalingTag
+	group string
+}
+
+var tagFilters = operation.Filters[tagRow]{Names: map[string]func(tagRow) []string{
+	"auto-scaling-group":  func(r tagRow) []string { return []string{r.group} },
+	"key":                 func(r tagRow) []string { return []string{r.Tag.Key} },
+	"value":               func(r tagRow) []string { return []string{r.Tag.Value} },
+	"propagate-at-launch": func(r tagRow) []string { return []string{strconv.FormatBool(r.Propagate)} },
+}}
+
+// DescribeTags describes the tags of the account's groups, in order of group and key.
+func (s *Service) DescribeTags(ctx context.Context, c *principal.Caller, in *sdk.DescribeTagsInput) (*sdk.DescribeTagsOutput, error) {
+	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[tagRow]{
+		Filters: tagFilters, Limits: pages, Key: func(r tagRow) string { return fsm.Key(r.group, r.Tag.Key) },
+		Rows: func(v *fsm.View) (rows []tagRow, err error) {
+			for _, g := range fsm.ScalingGroups.Scan(v, fsm.ScalingGroupKey(account(c), "")) {
+				for _, t := range g.Tags {
+					rows = append(rows, tagRow{t, g.Name})
+				}
+			}
+			return rows, nil
+		},
+	})
+	return &sdk.DescribeTagsOutput{NextToken: next, Tags: operation.Each(rows, func(r tagRow) types.TagDescription { return tagOut(r.group, r.ScalingTag) })}, err
+}

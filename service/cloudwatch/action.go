@@ -1,0 +1,178 @@
+package cloudwatch
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
+
+	"hive/awsd/auth/principal"
+	"hive/fsm"
+)
+
+// Actions does what alarms ask for.
+type Actions interface {
+	// Instance stops, terminates, reboots or recovers an instance of an account. done is false if it takes longer.
+	Instance(ctx context.Context, account fsm.AccountID, id, what string) (done bool, err error)
+	// Tell sends a message to a notification target.
+	Tell(ctx context.Context, target fsm.NotificationTarget, body []byte) error
+}
+
+// patience is how long an action is tried.
+const patience = 15 * time.Minute
+
+// action is one that an ARN names: of an instance, a message to a notification target, or a scaling policy.
+type action struct{ instance, topic, policy string }
+
+// actionOf reads arn:aws:automate:REGION:ec2:stop, arn:aws:sns:REGION:ACCOUNT:TARGET and the ARNs of scaling policies.
+func (s *Service) actionOf(owner fsm.AccountID, arn string) (action, error) {
+	parts := strings.Split(arn, ":")
+	if len(parts) < 6 || parts[0] != "arn" {
+		return action{}, bad("ValidationError", "Invalid arn syntax: %s", arn)
+	}
+	switch {
+	case parts[2] == "automate" && len(parts) == 6 && parts[4] == "ec2" && slices.Contains([]string{"stop", "terminate", "reboot", "recover"}, parts[5]):
+		return action{instance: parts[5]}, nil
+	case parts[2] == "sns" && len(parts) == 6 && (parts[4] == string(owner) || parts[4] == ""):
+		return action{topic: parts[5]}, nil
+	case parts[2] == "autoscaling" && parts[4] == string(owner) && parts[5] == "scalingPolicy":
+		return action{policy: arn}, nil
+	}
+	return action{}, bad("ValidationError", "The action %s is not supported: give arn:aws:automate:%s:ec2:stop, terminate, reboot or recover, the ARN of a scaling policy, or that of a notification target, arn:aws:sns:%s:%s:NAME.", arn, s.cfg.Region, s.cfg.Region, owner)
+}
+
+// checkActions refuses actions that could not be done.
+func (s *Service) checkActions(v *fsm.View, c *principal.Caller, in *definition) error {
+	for _, arn := range slices.Concat(in.AlarmActions, in.OKActions, in.InsufficientDataActions) {
+		a, err := s.actionOf(account(c), arn)
+		if err != nil {
+			return err
+		}
+		if a.instance != "" {
+			id := instanceOf(in)
+			if i, ok := fsm.Instances.Get(v, fsm.InstanceID(id)); id == "" || !ok || i.Account != account(c) {
+				return bad("ValidationError", "The action %s needs an alarm on a metric of an instance of yours, with the dimension InstanceId.", arn)
+			}
+			continue
+		}
+		if a.policy != "" {
+			if _, ok := fsm.ScalingPolicyOf(v, account(c), arn); !ok {
+				return bad("ValidationError", "The action %s names no scaling policy.", arn)
+			}
+			continue
+		}
+		if _, ok := targetOf(v, account(c), a.topic); !ok {
+			return bad("ValidationError", "The action %s names no notification target. The operator of this region adds one with: hive notification-target add", arn)
+		}
+	}
+	return nil
+}
+
+func targetOf(v *fsm.View, owner fsm.AccountID, name string) (fsm.NotificationTarget, bool) {
+	t, ok := fsm.NotificationTargets.Get(v, name)
+	return t, ok && (t.Account == "" || t.Account == owner)
+}
+
+// instanceOf returns the instance that an alarm is about, or "".
+func instanceOf(in *definition) string {
+	for _, d := range in.Dimensions {
+		if aws.ToString(d.Name) == "InstanceId" {
+			return aws.ToString(d.Value)
+		}
+	}
+	return ""
+}
+
+// settle does the actions that an alarm owes. Those that take longer, or fail, stay owed for a while.
+func (s *Service) settle(ctx context.Context, x fsm.Alarm) {
+	late := s.cfg.Clock().UnixMilli()-x.Turned > patience.Milliseconds()
+	for _, arn := range x.Owed {
+		done, err := s.act(ctx, x, arn)
+		if ctx.Err() != nil || !done && !late {
+			if err != nil {
+				s.cfg.Log.WarnContext(ctx, "the action of an alarm has failed and is tried again", "alarm", x.Name, "account", x.Account, "action", arn, "err", err)
+			}
+			continue
+		}
+		summary := "Successfully executed action " + arn
+		if err != nil || !done {
+			summary = "Failed to execute action " + arn
+		}
+		err = s.change(ctx, func(d *fsm.Draft) error {
+			now, ok := fsm.Alarms.Read(d, fsm.AlarmKey(x.Account, x.Name))
+			i := slices.Index(now.Owed, arn)
+			if !ok || now.ID != x.ID || now.Turned != x.Turned || i < 0 {
+				return nil
+			}
+			now.Owed = slices.Delete(slices.Clone(now.Owed), i, i+1)
+			now.Log(d, fsm.AlarmEvent{Time: s.cfg.Clock().UnixMilli(), Kind: string(types.HistoryItemTypeAction), Summary: summary})
+			fsm.Alarms.Save(d, fsm.AlarmKey(now.Account, now.Name), now)
+			return nil
+		})
+		if err != nil && ctx.Err() == nil {
+			s.cfg.Log.WarnContext(ctx, "the action of an alarm is done and cannot be recorded", "alarm", x.Name, "err", err)
+		}
+	}
+}
+
+func (s *Service) act(ctx context.Context, x fsm.Alarm, arn string) (done bool, err error) {
+	a, err := s.actionOf(x.Account, arn)
+	if err != nil {
+		return true, err
+	}
+	d, err := definitionOf(x)
+	if err != nil {
+		return true, err
+	}
+	if a.instance != "" {
+		return s.cfg.Actions.Instance(ctx, x.Account, instanceOf(&d), a.instance)
+	}
+	if a.policy != "" {
+		return true, nil // Auto Scaling reads the state of alarms by itself, for as long as it lasts
+	}
+	var target fsm.NotificationTarget
+	var ok bool
+	if err := s.cfg.Control.View(func(v *fsm.View) error { target, ok = targetOf(v, x.Account, a.topic); return nil }); err != nil {
+		return false, err
+	}
+	if !ok {
+		return true, fmt.Errorf("there is no notification target %s any more", a.topic)
+	}
+	body, err := s.message(x, &d)
+	if err == nil {
+		err = s.cfg.Actions.Tell(ctx, target, body)
+	}
+	return err == nil, err
+}
+
+// snsStatistics are the names of statistics in messages.
+var snsStatistics = map[types.Statistic]string{
+	types.StatisticSampleCount: "SAMPLE_COUNT", types.StatisticAverage: "AVERAGE", types.StatisticSum: "SUM", types.StatisticMinimum: "MINIMUM", types.StatisticMaximum: "MAXIMUM",
+}
+
+// message is what CloudWatch sends to topics.
+func (s *Service) message(x fsm.Alarm, d *definition) ([]byte, error) {
+	dimensions := []map[string]*string{}
+	for _, x := range d.Dimensions {
+		dimensions = append(dimensions, map[string]*string{"name": x.Name, "value": x.Value})
+	}
+	trigger := map[string]any{
+		"MetricName": d.MetricName, "Namespace": d.Namespace, "Unit": given(string(d.Unit)), "Dimensions": dimensions, "Period": d.Period,
+		"StatisticType": "Statistic", "Statistic": snsStatistics[d.Statistic],
+		"EvaluationPeriods": d.EvaluationPeriods, "DatapointsToAlarm": d.DatapointsToAlarm, "ComparisonOperator": d.ComparisonOperator, "Threshold": d.Threshold,
+		"TreatMissingData": aws.ToString(d.TreatMissingData), "Metrics": d.Metrics,
+	}
+	if d.ExtendedStatistic != nil {
+		trigger["StatisticType"], trigger["ExtendedStatistic"] = "ExtendedStatistic", *d.ExtendedStatistic
+	}
+	return json.Marshal(map[string]any{
+		"AlarmName": x.Name, "AlarmDescription": d.AlarmDescription, "AWSAccountId": x.Account, "AlarmConfigurationUpdatedTimestamp": moment(x.Defined).Format("2006-01-02T15:04:05.000-0700"),
+		"NewStateValue": x.State, "NewStateReason": x.Reason, "StateChangeTime": moment(x.Turned).Format("2006-01-02T15:04:05.000-0700"), "Region": s.cfg.Region, "AlarmArn": x.ARN(s.cfg.Region),
+		"OldStateValue": x.Before, "OKActions": texts(d.OKActions), "AlarmActions": texts(d.AlarmActions), "InsufficientDataActions": texts(d.InsufficientDataActions), "Trigger": trigger,
+	})
+}

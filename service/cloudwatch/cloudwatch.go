@@ -1,0 +1,83 @@
+// Package cloudwatch answers the operations of CloudWatch: metrics of accounts and alarms on them. The data points lie in package points,
+// outside of Raft. Alarms are records.
+package cloudwatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"hive/awsd/api/cloudwatchapi"
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/awsd/protocol"
+	"hive/fsm"
+	"hive/service/cloudwatch/points"
+)
+
+// Points stores and finds data points.
+type Points interface {
+	Put(ctx context.Context, all []points.Point) error
+	Read(ctx context.Context, s points.Series, from, to, step int64) (points.Reading[points.Bucket], error)
+	List(ctx context.Context, account, namespace, name string, since time.Time) (points.Reading[points.Listed], error)
+}
+
+// Config is what a Service needs.
+type Config struct {
+	Region  string
+	Control operation.Group // the control group
+	Leads   func() bool     // whether this node leads it, and so evaluates the alarms
+	Changed func(...fsm.AnyTable) <-chan struct{}
+	Points  Points
+	Actions Actions
+	Clock   func() time.Time
+	Rand    io.Reader // safe for concurrent use
+	Log     *slog.Logger
+}
+
+// Service answers the operations: one method for each.
+type Service struct {
+	cfg   Config
+	steps *operation.Steps
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	return &Service{cfg, operation.NewSteps(cfg.Control, cloudwatchapi.API().Service, refusal)}
+}
+
+// refusal puts a refusal of the state machine into the words of CloudWatch.
+func refusal(err error) error {
+	var refused *fsm.Error
+	switch {
+	case !errors.As(err, &refused):
+		return err
+	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
+		return bad("LimitExceeded", "The maximum limit of %d alarms has already been reached. Ask the operator of this region for more.", refused.Limit)
+	case errors.Is(err, fsm.ErrConflict):
+		return protocol.Errorf(http.StatusTooManyRequests, "ConcurrentModificationException", "More than one process tried to modify a resource at the same time.")
+	}
+	return fmt.Errorf("no words of CloudWatch for this refusal: %w", err)
+}
+
+func bad(code, format string, args ...any) *protocol.Error {
+	return protocol.Errorf(http.StatusBadRequest, code, format, args...)
+}
+
+func invalid(format string, args ...any) *protocol.Error {
+	return bad("InvalidParameterValue", format, args...)
+}
+
+func combination(format string, args ...any) *protocol.Error {
+	return bad("InvalidParameterCombination", format, args...)
+}
+
+func missing(name string) *protocol.Error {
+	return bad("MissingParameter", "The parameter %s is required.", name)
+}
+
+func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }

@@ -1,0 +1,114 @@
+// Package elb answers the operations of Elastic Load Balancing, version 2, for network load balancers. It keeps what is wanted as records, and
+// moves no packet: the nodes send connections to targets and examine their health by the same records.
+package elb
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"hive/awsd/api/elbapi"
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/awsd/protocol"
+	"hive/fsm"
+)
+
+// Network makes interfaces in the subnets of an account.
+type Network interface {
+	// AddManaged adds interfaces to a decision. They are given with subnet, manager, description and security groups, and with an address if they need
+	// a certain one. With allocations each gets a public address: that of its allocation, or a free one where the allocation is "".
+	AddManaged(d *fsm.Draft, c *principal.Caller, nics []fsm.Interface, allocations []string) error
+}
+
+// Config is what a Service needs.
+type Config struct {
+	// LinkRole creates an account's service-linked role, unless it exists. It is nil where there is no IAM.
+	LinkRole func(ctx context.Context, account fsm.AccountID, service string) error
+
+	Region  string
+	Control operation.Group // the control group
+	Leads   func() bool     // whether this node leads it, and so removes targets whose time is over
+	Changed func(...fsm.AnyTable) <-chan struct{}
+	Network Network
+	Clock   func() time.Time
+	Rand    io.Reader // safe for concurrent use
+	Log     *slog.Logger
+}
+
+// Service answers the operations: one method for each.
+type Service struct {
+	cfg   Config
+	steps *operation.Steps
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	return &Service{cfg, operation.NewSteps(cfg.Control, elbapi.API().Service, refusal)}
+}
+
+// refusal puts a refusal of the state machine into the words of Elastic Load Balancing.
+func refusal(err error) error {
+	var refused *fsm.Error
+	switch {
+	case !errors.As(err, &refused):
+		return err
+	case errors.Is(err, fsm.ErrLimit) && refused.Name == fsm.LoadBalancers.Is.Quota:
+		return bad("TooManyLoadBalancers", "The maximum number of load balancers has been reached: %d. Ask the operator of this region for more.", refused.Limit)
+	case errors.Is(err, fsm.ErrLimit) && refused.Name == fsm.TargetGroups.Is.Quota:
+		return bad("TooManyTargetGroups", "The maximum number of target groups has been reached: %d. Ask the operator of this region for more.", refused.Limit)
+	case errors.Is(err, fsm.ErrConflict):
+		return protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable", "The resource is being changed by other requests. Try again.")
+	case errors.Is(err, fsm.ErrInvalid) && refused.Kind == fsm.KindCommand:
+		return invalid("The request changes more than one command can hold: name fewer resources at once.")
+	}
+	return fmt.Errorf("no words of Elastic Load Balancing for this refusal: %w", err)
+}
+
+func bad(code, format string, args ...any) *protocol.Error {
+	return protocol.Errorf(http.StatusBadRequest, code, format, args...)
+}
+
+func invalid(format string, args ...any) *protocol.Error {
+	return bad("ValidationError", format, args...)
+}
+
+// unsuitable refuses a configuration that this region does not have, or that does not fit together.
+func unsuitable(format string, args ...any) *protocol.Error {
+	return bad("InvalidConfigurationRequest", format, args...)
+}
+
+func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
+
+// newID draws the 16 hex digits of an ARN.
+func (s *Service) newID() (string, error) {
+	var b [8]byte
+	if _, err := io.ReadFull(s.cfg.Rand, b[:]); err != nil {
+		return "", fmt.Errorf("draw an id: %w", err)
+	}
+	return hex.EncodeToString(b[:]), nil
+}
+
+// change lets choose decide on the newest state, and records what it has decided.
+func (s *Service) change(ctx context.Context, choose func(*fsm.Draft) error) error {
+	return s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
+		d := fsm.NewDraft(v)
+		err := choose(d)
+		return d.Command(), err
+	})
+}
+
+// read lets look read the newest state.
+func (s *Service) read(ctx context.Context, look func(*fsm.Draft) error) error {
+	return s.steps.Read(ctx, func(v *fsm.View) error { return look(fsm.NewDraft(v)) })
+}
+
+// supports refuses a request that sets a member besides the named ones.
+func (s *Service) supports(always operation.Constants, in any, members ...string) error {
+	return always.Supports(&s.steps.Service.Parameters, in, members...)
+}

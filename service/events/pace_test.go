@@ -1,0 +1,41 @@
+package events_test
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"hive/fsm"
+	"hive/service/events"
+)
+
+func TestChangesThatFollowEachOtherCloselyAreSentTogether(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	a := r.add("n-a")
+	var pages atomic.Int64 // each costs a question to all servers, unless it is empty
+	a.start(func(c *events.Config) {
+		read := c.Groups[1].View
+		c.Groups[1].View = func(fn func(*fsm.View) error) error {
+			pages.Add(1)
+			return read(fn)
+		}
+	})
+	c := r.subscriber(alice, a)
+	r.object(alice, "first")
+	c.has(1)
+
+	const many = 300
+	before, began := pages.Load(), time.Now()
+	for i := range many {
+		r.object(alice, fmt.Sprint(i))
+		time.Sleep(time.Millisecond) // as requests come, one by one
+	}
+	c.has(1 + many)
+	read, took := pages.Load()-before, time.Since(began)
+	t.Logf("%d changes in %v were read in %d pages", many, took, read)
+	if most := 5 + 3*int64(took/(100*time.Millisecond)); read > most {
+		t.Errorf("%d pages in %v, want at most %d", read, took, most)
+	}
+}

@@ -1,0 +1,266 @@
+//lint:file-ignore SA1019 Older clients read and send CustomerMasterKeySpec.
+
+package kms
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/kms"
+	"github.com/aws/aws-sdk-go-v2/service/kms/types"
+
+	"hive/awsd/api/kmsapi"
+	"hive/awsd/auth/policy"
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/fsm"
+)
+
+const day = 24 * time.Hour
+
+// Days that a deleted key waits. Source: ScheduleKeyDeletion in the KMS API Reference.
+const (
+	leastWait = 7
+	mostWait  = 30
+)
+
+func (s *Service) metadata(x *fsm.CustomerKey, manager types.KeyManagerType) *types.KeyMetadata {
+	out := &types.KeyMetadata{
+		KeyId: aws.String(string(x.ID)), AWSAccountId: aws.String(string(x.Account)), Arn: s.keyARN(x), CreationDate: moment(x.Created), Description: &x.Description,
+		Enabled: true, KeyState: types.KeyStateEnabled, KeyManager: manager, KeyUsage: types.KeyUsageTypeEncryptDecrypt, KeySpec: types.KeySpecSymmetricDefault,
+		CustomerMasterKeySpec: types.CustomerMasterKeySpecSymmetricDefault, Origin: types.OriginTypeAwsKms, MultiRegion: aws.Bool(false),
+		EncryptionAlgorithms: []types.EncryptionAlgorithmSpec{types.EncryptionAlgorithmSpecSymmetricDefault},
+	}
+	switch {
+	case x.Deletion != 0:
+		out.Enabled, out.KeyState, out.DeletionDate = false, types.KeyStatePendingDeletion, moment(x.Deletion)
+	case x.Disabled:
+		out.Enabled, out.KeyState = false, types.KeyStateDisabled
+	}
+	return out
+}
+
+// CreateKey makes a symmetric key.
+func (s *Service) CreateKey(ctx context.Context, c *principal.Caller, in *sdk.CreateKeyInput) (*sdk.CreateKeyOutput, error) {
+	if err := checkNewKey(in); err != nil {
+		return nil, err
+	}
+	tags, err := tagsOf(in.Tags)
+	if err != nil {
+		return nil, err
+	}
+	id, err := s.cfg.Keys.NewID()
+	if err != nil {
+		return nil, err
+	}
+	x := fsm.CustomerKey{ID: id, Account: account(c), Description: aws.ToString(in.Description), Created: s.cfg.Clock().UnixMilli(), Tags: tags, Policy: aws.ToString(in.Policy)}
+	bypass := in.BypassPolicyLockoutSafetyCheck
+	if x.Policy == "" { // the default policy locks nobody out
+		x.Policy, bypass = policy.DefaultForKey(c.Account), true
+	}
+	if err := s.cfg.Keys.Renew(&x); err != nil {
+		return nil, err
+	}
+	err = s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
+		if err := s.checkPolicy(v, c, &x, bypass); err != nil {
+			return nil, err
+		}
+		d := fsm.NewDraft(v)
+		fsm.CustomerKeys.Save(d, x.ID, x)
+		return d.Command(), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.cfg.Log.InfoContext(ctx, "key created", "key", x.ID, "account", c.Account, "by", c.ARN)
+	return &sdk.CreateKeyOutput{KeyMetadata: s.metadata(&x, types.KeyManagerTypeCustomer)}, nil
+}
+
+func checkNewKey(in *sdk.CreateKeyInput) error {
+	if err := supports(in, "BypassPolicyLockoutSafetyCheck", "CustomerMasterKeySpec", "Description", "KeySpec", "KeyUsage", "Origin", "Policy", "Tags"); err != nil {
+		return err
+	}
+	switch {
+	case in.KeySpec != "" && in.KeySpec != types.KeySpecSymmetricDefault, in.CustomerMasterKeySpec != "" && in.CustomerMasterKeySpec != types.CustomerMasterKeySpecSymmetricDefault:
+		return bad("UnsupportedOperationException", "The key spec %s is not supported: leave it out for a symmetric key.", string(in.KeySpec)+string(in.CustomerMasterKeySpec))
+	case in.KeyUsage != "" && in.KeyUsage != types.KeyUsageTypeEncryptDecrypt:
+		return bad("UnsupportedOperationException", "The key usage %s is not supported: leave it out for a symmetric key.", in.KeyUsage)
+	case in.Origin != "" && in.Origin != types.OriginTypeAwsKms:
+		return bad("UnsupportedOperationException", "The origin %s is not supported: leave it out, and the key store draws the key.", in.Origin)
+	}
+	return nil
+}
+
+// DescribeKey describes a key of the account, or the one that services use for it.
+func (s *Service) DescribeKey(ctx context.Context, c *principal.Caller, in *sdk.DescribeKeyInput) (*sdk.DescribeKeyOutput, error) {
+	if err := supports(in, "KeyId"); err != nil {
+		return nil, err
+	}
+	if isServiceAlias(*in.KeyId) { // as in AWS, the question creates the key: Terraform asks before any service has needed it
+		if err := s.cfg.Keys.Create(ctx, account(c)); err != nil {
+			return nil, err
+		}
+	}
+	var out *types.KeyMetadata
+	err := s.steps.Read(ctx, func(v *fsm.View) error {
+		if x, ok := serviceKey(v, account(c), *in.KeyId); ok {
+			out = s.metadata(&x, types.KeyManagerTypeAws)
+			return nil
+		}
+		x, err := s.find(v, c, in.KeyId)
+		out = s.metadata(&x, types.KeyManagerTypeCustomer)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &sdk.DescribeKeyOutput{KeyMetadata: out}, nil
+}
+
+// ListKeys lists the keys of the account by id, with the one that services use for it.
+func (s *Service) ListKeys(ctx context.Context, c *principal.Caller, in *sdk.ListKeysInput) (*sdk.ListKeysOutput, error) {
+	var ids []string
+	err := s.steps.Read(ctx, func(v *fsm.View) error {
+		if x, ok := serviceKey(v, account(c), servicePrefix+serviceAliases[0]); ok {
+			ids = append(ids, string(x.ID))
+		}
+		for id := range fsm.CustomerKeys.KeysBy(v, fsm.ByAccount, c.Account) {
+			ids = append(ids, string(id))
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(ids)
+	ids, next, err := page(ids, in.Limit, in.Marker, func(id string) string { return id })
+	return &sdk.ListKeysOutput{NextMarker: next, Truncated: next != nil, Keys: operation.Each(ids, func(id string) types.KeyListEntry {
+		return types.KeyListEntry{KeyId: &id, KeyArn: s.arn(account(c), "key/"+id)}
+	})}, err
+}
+
+// UpdateKeyDescription replaces the description of a key.
+func (s *Service) UpdateKeyDescription(ctx context.Context, c *principal.Caller, in *sdk.UpdateKeyDescriptionInput) (*sdk.UpdateKeyDescriptionOutput, error) {
+	_, err := s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
+		changed := x.Description != *in.Description
+		x.Description = *in.Description
+		return changed, s.notPending(x)
+	})
+	return &sdk.UpdateKeyDescriptionOutput{}, err
+}
+
+func (s *Service) setDisabled(ctx context.Context, c *principal.Caller, id *string, disabled bool) error {
+	_, err := s.change(ctx, c, id, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
+		changed := x.Disabled != disabled
+		x.Disabled = disabled
+		return changed, s.notPending(x)
+	})
+	return err
+}
+
+// EnableKey lets a disabled key encrypt and decrypt again.
+func (s *Service) EnableKey(ctx context.Context, c *principal.Caller, in *sdk.EnableKeyInput) (*sdk.EnableKeyOutput, error) {
+	return &sdk.EnableKeyOutput{}, s.setDisabled(ctx, c, in.KeyId, false)
+}
+
+// DisableKey makes a key refuse to encrypt and decrypt.
+func (s *Service) DisableKey(ctx context.Context, c *principal.Caller, in *sdk.DisableKeyInput) (*sdk.DisableKeyOutput, error) {
+	return &sdk.DisableKeyOutput{}, s.setDisabled(ctx, c, in.KeyId, true)
+}
+
+// ScheduleKeyDeletion deletes a key after a time in which the deletion can be cancelled. Run removes it.
+func (s *Service) ScheduleKeyDeletion(ctx context.Context, c *principal.Caller, in *sdk.ScheduleKeyDeletionInput) (*sdk.ScheduleKeyDeletionOutput, error) {
+	days := int32(mostWait)
+	if in.PendingWindowInDays != nil {
+		days = *in.PendingWindowInDays
+	}
+	if days < leastWait || days > mostWait {
+		return nil, invalid("The waiting period must be between %d and %d days.", leastWait, mostWait)
+	}
+	x, err := s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
+		if err := s.notPending(x); err != nil {
+			return false, err
+		}
+		x.Deletion = s.cfg.Clock().Add(time.Duration(days) * day).UnixMilli()
+		return true, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.cfg.Log.InfoContext(ctx, "deletion of a key scheduled", "key", x.ID, "account", c.Account, "by", c.ARN, "days", days)
+	return &sdk.ScheduleKeyDeletionOutput{KeyId: s.keyARN(&x), DeletionDate: moment(x.Deletion), KeyState: types.KeyStatePendingDeletion, PendingWindowInDays: &days}, nil
+}
+
+// CancelKeyDeletion keeps a key whose deletion is scheduled. The key is disabled afterwards, as in AWS.
+func (s *Service) CancelKeyDeletion(ctx context.Context, c *principal.Caller, in *sdk.CancelKeyDeletionInput) (*sdk.CancelKeyDeletionOutput, error) {
+	x, err := s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
+		if x.Deletion == 0 {
+			return false, bad("KMSInvalidStateException", "%s is not pending deletion.", *s.keyARN(x))
+		}
+		x.Deletion, x.Disabled = 0, true
+		return true, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &sdk.CancelKeyDeletionOutput{KeyId: s.keyARN(&x)}, nil
+}
+
+// tagsOf checks and returns the tags of a request.
+func tagsOf(tags []types.Tag) ([]fsm.Tag, error) {
+	var out []fsm.Tag
+	for _, t := range tags {
+		out = append(out, fsm.Tag{Key: aws.ToString(t.TagKey), Value: aws.ToString(t.TagValue)})
+	}
+	codes := kmsapi.API().Service.Parameters
+	return out, operation.CheckTags(&codes, out)
+}
+
+// TagResource gives tags to a key.
+func (s *Service) TagResource(ctx context.Context, c *principal.Caller, in *sdk.TagResourceInput) (*sdk.TagResourceOutput, error) {
+	tags, err := tagsOf(in.Tags)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
+		have := slices.DeleteFunc(slices.Clone(x.Tags), func(t fsm.Tag) bool {
+			return slices.ContainsFunc(tags, func(o fsm.Tag) bool { return o.Key == t.Key })
+		})
+		if x.Tags = append(have, tags...); len(x.Tags) > fsm.MaxResourceTags {
+			codes := kmsapi.API().Service.Parameters
+			return false, codes.ManyTags(fsm.MaxResourceTags)
+		}
+		return true, s.notPending(x)
+	})
+	return &sdk.TagResourceOutput{}, err
+}
+
+// UntagResource takes tags from a key.
+func (s *Service) UntagResource(ctx context.Context, c *principal.Caller, in *sdk.UntagResourceInput) (*sdk.UntagResourceOutput, error) {
+	_, err := s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
+		x.Tags = slices.DeleteFunc(slices.Clone(x.Tags), func(t fsm.Tag) bool { return slices.Contains(in.TagKeys, t.Key) })
+		return true, s.notPending(x)
+	})
+	return &sdk.UntagResourceOutput{}, err
+}
+
+// ListResourceTags lists the tags of a key.
+func (s *Service) ListResourceTags(ctx context.Context, c *principal.Caller, in *sdk.ListResourceTagsInput) (*sdk.ListResourceTagsOutput, error) {
+	var tags []fsm.Tag
+	err := s.steps.Read(ctx, func(v *fsm.View) error {
+		x, err := s.inspect(v, c, in.KeyId)
+		tags = slices.Clone(x.Tags)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	name := func(t fsm.Tag) string { return t.Key }
+	operation.SortByKey(tags, name)
+	tags, next, err := page(tags, in.Limit, in.Marker, name)
+	return &sdk.ListResourceTagsOutput{NextMarker: next, Truncated: next != nil, Tags: operation.Each(tags, func(t fsm.Tag) types.Tag {
+		return types.Tag{TagKey: &t.Key, TagValue: &t.Value}
+	})}, err
+}

@@ -1,0 +1,206 @@
+// Package kms answers the operations of the Key Management Service on symmetric keys. It decides about keys, their aliases and their
+// policies, and lets the key store encrypt and decrypt. It never answers or logs the material of a key.
+package kms
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"hive/awsd/api/kmsapi"
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/awsd/protocol"
+	"hive/fsm"
+	"hive/service/kms/keystore"
+)
+
+// Config is what a Service needs.
+type Config struct {
+	Region  string
+	Control operation.Group // the control group
+	Keys    *keystore.Store
+	Clock   func() time.Time
+	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
+	ExpiryClock func() time.Time
+	Rand        io.Reader // safe for concurrent use
+	Log         *slog.Logger
+	// ReadPolicy parses and checks the policy of a key. Errors are *policy.MalformedError.
+	ReadPolicy func(v *fsm.View, text string) ([]fsm.Trusted, error)
+	// MayPutPolicy tells whether the caller could replace the policy of a key, once the key is stored as given.
+	MayPutPolicy func(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error)
+}
+
+// Service answers the operations: one method for each.
+type Service struct {
+	cfg   Config
+	steps *operation.Steps
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	if cfg.ExpiryClock == nil {
+		cfg.ExpiryClock = cfg.Clock
+	}
+	return &Service{cfg, operation.NewSteps(cfg.Control, kmsapi.API().Service, refusal)}
+}
+
+// refusal puts a refusal of the state machine into the words of KMS.
+func refusal(err error) error {
+	var refused *fsm.Error
+	switch {
+	case !errors.As(err, &refused):
+		return err
+	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
+		return bad("LimitExceededException", "You have exceeded the number of keys for this account: %d. Ask the operator of this region for more.", refused.Limit)
+	case errors.Is(err, fsm.ErrConflict):
+		return bad("ConflictException", "The request failed because another operation changed the key at the same time. Please try again.")
+	}
+	return fmt.Errorf("no words of KMS for this refusal: %w", err)
+}
+
+func bad(code, format string, args ...any) *protocol.Error {
+	return protocol.Errorf(http.StatusBadRequest, code, format, args...)
+}
+
+func invalid(format string, args ...any) *protocol.Error {
+	return bad("ValidationException", format, args...)
+}
+
+// supports refuses members of a request that Hive does not support.
+func supports(in any, members ...string) error {
+	codes := kmsapi.API().Service.Parameters
+	return operation.Constants{}.Supports(&codes, in, members...)
+}
+
+func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
+
+func moment(ms int64) *time.Time {
+	if ms == 0 {
+		return nil
+	}
+	t := time.UnixMilli(ms).UTC()
+	return &t
+}
+
+func (s *Service) arn(owner fsm.AccountID, resource string) *string {
+	return aws.String("arn:aws:kms:" + s.cfg.Region + ":" + string(owner) + ":" + resource)
+}
+
+func (s *Service) keyARN(x *fsm.CustomerKey) *string { return s.arn(x.Account, "key/"+string(x.ID)) }
+
+// servicePrefix begins the aliases of the key that services use for an account's data.
+const servicePrefix = "alias/aws/"
+
+// serviceAliases are the services that encrypt with it.
+var serviceAliases = []string{"ebs", "s3", "ssm"}
+
+// serviceKey returns the account's ring in the form of a key, and whether a text names it. Each account has one ring for all services.
+func serviceKey(v *fsm.View, owner fsm.AccountID, text string) (fsm.CustomerKey, bool) {
+	ring, ok := fsm.KeyRings.Get(v, owner)
+	if !ok || len(ring.Versions) == 0 {
+		return fsm.CustomerKey{}, false
+	}
+	x := fsm.CustomerKey{
+		ID: fsm.CustomerKeyID(ring.ID), Account: owner, Description: "Key that Hive's services use for the data of this account", Created: ring.Versions[0].Created,
+	}
+	return x, isServiceAlias(text) || lastName(text) == ring.ID
+}
+
+// isServiceAlias reports whether a text is the name or the ARN of a service's alias.
+func isServiceAlias(text string) bool {
+	return strings.Contains(text, servicePrefix) && slices.Contains(serviceAliases, lastName(text))
+}
+
+func lastName(text string) string { return text[strings.LastIndexAny(text, ":/")+1:] }
+
+// find returns the key that a request names.
+func (s *Service) find(v *fsm.View, c *principal.Caller, id *string) (fsm.CustomerKey, error) {
+	text := aws.ToString(id)
+	if x, ok := fsm.FindCustomerKey(v, account(c), text); ok {
+		return x, nil
+	}
+	if _, ok := serviceKey(v, account(c), text); ok {
+		return fsm.CustomerKey{}, bad("UnsupportedOperationException", "Only services use the key %s. Create a key of your own.", text)
+	}
+	return fsm.CustomerKey{}, s.notFound(c, text)
+}
+
+// inspect is find for operations that only read. They also answer for the AWS managed key.
+func (s *Service) inspect(v *fsm.View, c *principal.Caller, id *string) (fsm.CustomerKey, error) {
+	x, ok := serviceKey(v, account(c), aws.ToString(id))
+	if !ok {
+		return s.find(v, c, id)
+	}
+	x.Policy = fmt.Sprintf(managedPolicy, c.Account, s.cfg.Region)
+	return x, nil
+}
+
+func (s *Service) notFound(c *principal.Caller, text string) error {
+	if i := strings.Index(text, "alias/"); i >= 0 {
+		return bad("NotFoundException", "Alias %s is not found.", *s.arn(account(c), text[i:]))
+	}
+	if !strings.HasPrefix(text, "arn:") {
+		text = *s.arn(account(c), "key/"+text)
+	}
+	return bad("NotFoundException", "Key '%s' does not exist", text)
+}
+
+// usable refuses a key that neither encrypts nor decrypts now.
+func (s *Service) usable(x *fsm.CustomerKey) error {
+	if err := s.notPending(x); err != nil {
+		return err
+	}
+	if x.Disabled {
+		return bad("DisabledException", "%s is disabled.", *s.keyARN(x))
+	}
+	return nil
+}
+
+func (s *Service) notPending(x *fsm.CustomerKey) error {
+	if x.Deletion != 0 {
+		return bad("KMSInvalidStateException", "%s is pending deletion.", *s.keyARN(x))
+	}
+	return nil
+}
+
+// change changes a key of the caller. If change returns false, the key stays as it is.
+func (s *Service) change(ctx context.Context, c *principal.Caller, id *string, change func(*fsm.Draft, *fsm.CustomerKey) (bool, error)) (x fsm.CustomerKey, err error) {
+	return x, s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
+		found, err := s.find(v, c, id)
+		if err != nil {
+			return nil, err
+		}
+		d := fsm.NewDraft(v)
+		x, _ = fsm.CustomerKeys.Read(d, found.ID)
+		if changed, err := change(d, &x); err != nil || !changed {
+			return nil, err
+		}
+		fsm.CustomerKeys.Save(d, x.ID, x)
+		return d.Command(), nil
+	})
+}
+
+// page cuts a listing. Its token is the key of the last row.
+func page[T any](rows []T, limit *int32, marker *string, key func(T) string) (out []T, next *string, err error) {
+	p := operation.Page{Max: 100}
+	if limit != nil {
+		p.Max = int(*limit)
+	}
+	if marker != nil {
+		var ok bool
+		if p.After, ok = operation.After(*marker); !ok {
+			return nil, nil, kmsapi.API().Service.BadPage
+		}
+	}
+	out, next = operation.Cut(p, rows, key)
+	return out, next, nil
+}

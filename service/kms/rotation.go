@@ -1,0 +1,175 @@
+package kms
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/kms"
+	"github.com/aws/aws-sdk-go-v2/service/kms/types"
+
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/fsm"
+	"hive/internal/supervise"
+	"hive/internal/tick"
+)
+
+// Limits of rotations. Source: EnableKeyRotation and RotateKeyOnDemand in the KMS API Reference.
+const (
+	usualPeriod = 365 // days
+	leastPeriod = 90
+	mostPeriod  = 2560
+	maxOnDemand = 25
+)
+
+// EnableKeyRotation gives a key a new version now and then. Older versions still decrypt.
+func (s *Service) EnableKeyRotation(ctx context.Context, c *principal.Caller, in *sdk.EnableKeyRotationInput) (*sdk.EnableKeyRotationOutput, error) {
+	period := int32(usualPeriod)
+	if in.RotationPeriodInDays != nil {
+		period = *in.RotationPeriodInDays
+	}
+	if period < leastPeriod || period > mostPeriod {
+		return nil, invalid("The rotation period must be between %d and %d days.", leastPeriod, mostPeriod)
+	}
+	_, err := s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
+		changed := x.Period != period
+		x.Period, x.Rotation = period, s.due(period)
+		return changed, s.usable(x)
+	})
+	return &sdk.EnableKeyRotationOutput{}, err
+}
+
+func (s *Service) due(days int32) int64 {
+	return s.cfg.Clock().Add(time.Duration(days) * day).UnixMilli()
+}
+
+// DisableKeyRotation ends the automatic rotations of a key.
+func (s *Service) DisableKeyRotation(ctx context.Context, c *principal.Caller, in *sdk.DisableKeyRotationInput) (*sdk.DisableKeyRotationOutput, error) {
+	_, err := s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
+		changed := x.Period != 0
+		x.Period, x.Rotation = 0, 0
+		return changed, s.usable(x)
+	})
+	return &sdk.DisableKeyRotationOutput{}, err
+}
+
+// GetKeyRotationStatus tells when a key is rotated next.
+func (s *Service) GetKeyRotationStatus(ctx context.Context, c *principal.Caller, in *sdk.GetKeyRotationStatusInput) (*sdk.GetKeyRotationStatusOutput, error) {
+	out := &sdk.GetKeyRotationStatusOutput{}
+	return out, s.steps.Read(ctx, func(v *fsm.View) error {
+		x, err := s.inspect(v, c, in.KeyId)
+		if err != nil {
+			return err
+		}
+		out.KeyId = s.keyARN(&x)
+		if x.Period != 0 {
+			out.KeyRotationEnabled, out.RotationPeriodInDays, out.NextRotationDate = true, &x.Period, moment(x.Rotation)
+		}
+		return nil
+	})
+}
+
+// RotateKeyOnDemand gives a key a new version at once.
+func (s *Service) RotateKeyOnDemand(ctx context.Context, c *principal.Caller, in *sdk.RotateKeyOnDemandInput) (*sdk.RotateKeyOnDemandOutput, error) {
+	x, err := s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
+		if err := s.usable(x); err != nil {
+			return false, err
+		}
+		if len(x.OnDemand) >= maxOnDemand {
+			return false, bad("LimitExceededException", "A key can be rotated on demand %d times.", maxOnDemand)
+		}
+		if err := s.cfg.Keys.Renew(x); err != nil {
+			return false, err
+		}
+		x.OnDemand = append(slices.Clone(x.OnDemand), x.Versions[len(x.Versions)-1].Number)
+		return true, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &sdk.RotateKeyOnDemandOutput{KeyId: s.keyARN(&x)}, nil
+}
+
+// ListKeyRotations lists the completed rotations of a key.
+func (s *Service) ListKeyRotations(ctx context.Context, c *principal.Caller, in *sdk.ListKeyRotationsInput) (*sdk.ListKeyRotationsOutput, error) {
+	if err := supports(in, "KeyId", "Limit", "Marker"); err != nil {
+		return nil, err
+	}
+	var x fsm.CustomerKey
+	err := s.steps.Read(ctx, func(v *fsm.View) (err error) {
+		x, err = s.find(v, c, in.KeyId)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	rows, next, err := page(x.Versions[1:], in.Limit, in.Marker, func(v fsm.KeyVersion) string { return strconv.Itoa(1e9 + int(v.Number)) })
+	return &sdk.ListKeyRotationsOutput{NextMarker: next, Truncated: next != nil, Rotations: operation.Each(rows, func(v fsm.KeyVersion) types.RotationsListEntry {
+		how := types.RotationTypeAutomatic
+		if slices.Contains(x.OnDemand, v.Number) {
+			how = types.RotationTypeOnDemand
+		}
+		return types.RotationsListEntry{KeyId: aws.String(string(x.ID)), RotationDate: moment(v.Created), RotationType: how}
+	})}, err
+}
+
+// patrol is how often a node looks for keys that are due.
+const patrol = time.Hour
+
+// Run rotates keys and removes deleted ones when their time has come. It may run on several nodes: the first one does the work.
+func (s *Service) Run(ctx context.Context) error {
+	for {
+		select {
+		case <-tick.After(patrol):
+		case <-ctx.Done():
+			return nil
+		}
+		if err := s.keepDates(ctx); err != nil && ctx.Err() == nil {
+			s.cfg.Log.Warn("keys whose time has come wait for the next look", "err", err)
+		}
+	}
+}
+
+func (s *Service) keepDates(ctx context.Context) error {
+	now := s.cfg.ExpiryClock().UnixMilli()
+	isDue := func(x *fsm.CustomerKey) bool {
+		return x.Deletion != 0 && x.Deletion <= now || x.Deletion == 0 && !x.Disabled && x.Rotation != 0 && x.Rotation <= now
+	}
+	revs := map[fsm.CustomerKeyID]uint64{}
+	err := s.cfg.Control.View(func(v *fsm.View) error {
+		for id, x := range fsm.CustomerKeys.Scan(v, "") {
+			if isDue(&x) {
+				revs[id] = x.Rev
+			}
+		}
+		return nil
+	})
+	for id, rev := range revs {
+		if err != nil {
+			return err
+		}
+		decide := func(v *fsm.View) (fsm.Command, error) {
+			d := fsm.NewDraft(v)
+			x, ok := fsm.CustomerKeys.Read(d, id)
+			if !ok || !isDue(&x) {
+				return nil, nil
+			}
+			if x.Deletion != 0 {
+				fsm.CustomerKeys.Remove(d, id)
+				return d.Command(), nil
+			}
+			if err := s.cfg.Keys.Renew(&x); err != nil {
+				return nil, err
+			}
+			x.Rotation = s.due(x.Period)
+			fsm.CustomerKeys.Save(d, id, x)
+			return d.Command(), nil
+		}
+		key := supervise.Record("KMS key", id, rev, fsm.CustomerKeys.Revision(s.cfg.Control, id))
+		supervise.Do(ctx, key, func() { err = s.steps.Decide(ctx, decide) })
+	}
+	return err
+}

@@ -1,0 +1,140 @@
+// Package route53 has the operations of Amazon Route 53 on hosted zones and their records. They decide from the replicated state and
+// record the decision. The name servers inside the VPCs answer from the same records (net/vpc, net/dns).
+package route53
+
+import (
+	"context"
+	"encoding/base32"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/route53/types"
+
+	"hive/awsd/api/route53api"
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/awsd/protocol"
+	"hive/fsm"
+)
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	Region  string
+	Control operation.Group // the control group
+	Clock   func() time.Time
+	Rand    io.Reader // safe for concurrent use
+	Log     *slog.Logger
+}
+
+// Service answers the operations of Route 53.
+type Service struct {
+	Config
+	steps *operation.Steps
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	return &Service{cfg, operation.NewSteps(cfg.Control, route53api.API().Service, refusal)}
+}
+
+// refusal words what the state machine refuses.
+func refusal(err error) error {
+	if errors.Is(err, fsm.ErrConflict) {
+		return bad("PriorRequestNotComplete", "The request was rejected because Route 53 was still processing a prior request.")
+	}
+	return err
+}
+
+func bad(code, format string, args ...any) error {
+	return protocol.Errorf(http.StatusBadRequest, code, format, args...)
+}
+
+func invalid(format string, args ...any) error { return bad("InvalidInput", format, args...) }
+
+// idLength is the number of characters behind the first one of an id.
+const idLength = 20
+
+// newID returns a random id that begins with a letter.
+func (s *Service) newID(letter string) (string, error) {
+	raw := make([]byte, idLength)
+	if _, err := io.ReadFull(s.Rand, raw); err != nil {
+		return "", fmt.Errorf("draw an id: %w", err)
+	}
+	return letter + base32.StdEncoding.EncodeToString(raw)[:idLength], nil
+}
+
+// bare returns an id without the path that answers have before it.
+func bare(id *string) string {
+	text := aws.ToString(id)
+	return text[strings.LastIndexByte(text, '/')+1:]
+}
+
+func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
+
+// zone reads a hosted zone of the caller's account.
+func zone(d *fsm.Draft, c *principal.Caller, id *string) (fsm.HostedZone, error) {
+	z, ok := fsm.HostedZones.Read(d, fsm.HostedZoneKey(account(c), fsm.HostedZoneID(bare(id))))
+	if !ok {
+		return z, noZone(id)
+	}
+	return z, nil
+}
+
+func noZone(id *string) error {
+	return protocol.Errorf(http.StatusNotFound, "NoSuchHostedZone", "No hosted zone found with ID: %s", bare(id))
+}
+
+// keptChanges is how long GetChange knows a change.
+const keptChanges = 24 * time.Hour
+
+// change decides about an account's zones, and records the change for GetChange.
+func (s *Service) change(ctx context.Context, c *principal.Caller, comment *string, choose func(*fsm.Draft) error) (*types.ChangeInfo, error) {
+	var made fsm.ZoneChange
+	err := s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
+		d := fsm.NewDraft(v)
+		if err := choose(d); err != nil {
+			return nil, err
+		}
+		id, err := s.newID("C")
+		if err != nil {
+			return nil, err
+		}
+		made = fsm.ZoneChange{ID: id, Time: s.Clock().UnixMilli(), Comment: aws.ToString(comment)}
+		s.forget(d, account(c))
+		fsm.ZoneChanges.Save(d, fsm.Key(c.Account, id), made)
+		return d.Command(), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return changeOut(made, types.ChangeStatusPending), nil
+}
+
+// forget removes a few old changes. Each new one calls it, so they do not pile up.
+func (s *Service) forget(d *fsm.Draft, account fsm.AccountID) {
+	const most = 5
+	old, gone := s.Clock().Add(-keptChanges).UnixMilli(), 0
+	for key, x := range fsm.ZoneChanges.Scan(d.View(), fsm.Key(string(account), "")) {
+		if gone == most {
+			return
+		}
+		if x.Time < old {
+			fsm.ZoneChanges.Remove(d, key)
+			gone++
+		}
+	}
+}
+
+func changeOut(x fsm.ZoneChange, status types.ChangeStatus) *types.ChangeInfo {
+	out := &types.ChangeInfo{Id: aws.String("/change/" + x.ID), Status: status, SubmittedAt: aws.Time(time.UnixMilli(x.Time).UTC())}
+	if x.Comment != "" {
+		out.Comment = &x.Comment
+	}
+	return out
+}

@@ -1,0 +1,88 @@
+package route53
+
+import (
+	"context"
+	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/route53"
+	"github.com/aws/aws-sdk-go-v2/service/route53/types"
+
+	"hive/awsd/auth/principal"
+	"hive/fsm"
+)
+
+// maxTags is the number of tags that a hosted zone can have.
+const maxTags = 50
+
+// onlyZones refuses the other type of resource that has tags in Route 53.
+func onlyZones(kind types.TagResourceType) error {
+	if kind != types.TagResourceTypeHostedzone {
+		return invalid("There are no health checks here: the ResourceType is hostedzone.")
+	}
+	return nil
+}
+
+// ChangeTagsForResource adds and removes tags of a hosted zone.
+func (s *Service) ChangeTagsForResource(ctx context.Context, c *principal.Caller, in *sdk.ChangeTagsForResourceInput) (*sdk.ChangeTagsForResourceOutput, error) {
+	if err := onlyZones(in.ResourceType); err != nil {
+		return nil, err
+	}
+	_, err := s.change(ctx, c, nil, func(d *fsm.Draft) error {
+		z, err := zone(d, c, in.ResourceId)
+		if err != nil {
+			return err
+		}
+		remove := slices.Clone(in.RemoveTagKeys)
+		for _, tag := range in.AddTags {
+			remove = append(remove, aws.ToString(tag.Key))
+		}
+		z.Tags = slices.DeleteFunc(z.Tags, func(tag fsm.Tag) bool { return slices.Contains(remove, tag.Key) })
+		for _, tag := range in.AddTags {
+			z.Tags = append(z.Tags, fsm.Tag{Key: aws.ToString(tag.Key), Value: aws.ToString(tag.Value)})
+		}
+		if len(z.Tags) > maxTags {
+			return invalid("A hosted zone can have %d tags at most.", maxTags)
+		}
+		fsm.HostedZones.Save(d, fsm.HostedZoneKey(z.Account, z.ID), z)
+		return nil
+	})
+	return &sdk.ChangeTagsForResourceOutput{}, err
+}
+
+func tagsOut(z fsm.HostedZone) types.ResourceTagSet {
+	out := types.ResourceTagSet{ResourceId: aws.String(string(z.ID)), ResourceType: types.TagResourceTypeHostedzone, Tags: []types.Tag{}}
+	for _, tag := range z.Tags {
+		out.Tags = append(out.Tags, types.Tag{Key: aws.String(tag.Key), Value: aws.String(tag.Value)})
+	}
+	return out
+}
+
+// ListTagsForResource lists the tags of a hosted zone.
+func (s *Service) ListTagsForResource(ctx context.Context, c *principal.Caller, in *sdk.ListTagsForResourceInput) (*sdk.ListTagsForResourceOutput, error) {
+	if err := onlyZones(in.ResourceType); err != nil {
+		return nil, err
+	}
+	z, err := s.one(ctx, c, in.ResourceId)
+	if err != nil {
+		return nil, err
+	}
+	out := tagsOut(z)
+	return &sdk.ListTagsForResourceOutput{ResourceTagSet: &out}, nil
+}
+
+// ListTagsForResources lists the tags of several hosted zones.
+func (s *Service) ListTagsForResources(ctx context.Context, c *principal.Caller, in *sdk.ListTagsForResourcesInput) (*sdk.ListTagsForResourcesOutput, error) {
+	if err := onlyZones(in.ResourceType); err != nil {
+		return nil, err
+	}
+	out := &sdk.ListTagsForResourcesOutput{ResourceTagSets: []types.ResourceTagSet{}}
+	for _, id := range in.ResourceIds {
+		z, err := s.one(ctx, c, &id)
+		if err != nil {
+			return nil, err
+		}
+		out.ResourceTagSets = append(out.ResourceTagSets, tagsOut(z))
+	}
+	return out, nil
+}
