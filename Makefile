@@ -40,7 +40,7 @@ PROGRAM ?= bin/hive
 
 build:
 	@$(ROOMY) node/console/build.sh --if-possible
-	$(ROOMY) packaging/go.sh build $(FLAGS) -o $(PROGRAM) ./cmd/hive
+	$(ROOMY) go build $(FLAGS) -o $(PROGRAM) ./cmd/hive
 
 console:
 	@node/console/build.sh

@@ -49,7 +49,7 @@ func TestEveryPackageHasExactlyOnePackageComment(t *testing.T) {
 
 func firstLine(s string) string { line, _, _ := strings.Cut(s, "\n"); return line }
 
-// A call that a room may not make, as package path and function.
+// A call that a package may not make, as package path and function.
 var refusedCalls = []struct{ in, path, name, reason string }{
 	{"hive/fsm", "time", "Now", "the proposer chooses the time: Apply must give the same on every node"},
 	{"hive/fsm", "time", "Since", "the proposer chooses the time"},
@@ -62,7 +62,7 @@ var refusedCalls = []struct{ in, path, name, reason string }{
 	{"hive/...", "log", "Fatalf", "only main ends the process"},
 }
 
-func TestNoRoomCallsWhatIsRefused(t *testing.T) {
+func TestNoPackageMakesAForbiddenCall(t *testing.T) {
 	for _, p := range packages(t) {
 		for _, name := range p.GoFiles {
 			file := filepath.Join(p.Dir, name)
@@ -82,18 +82,9 @@ func TestNoRoomCallsWhatIsRefused(t *testing.T) {
 						t.Errorf("%s/%s uses %s.%s: %s", p.ImportPath, name, r.path, r.name, r.reason)
 					}
 				}
-				checkMethodByName(t, p.ImportPath+"/"+name, sel)
 				return true
 			})
 		}
-	}
-}
-
-// checkMethodByName refuses calls of methods by name: with them the linker must keep every method of every type.
-func checkMethodByName(t *testing.T, where string, sel *ast.SelectorExpr) {
-	t.Helper()
-	if sel.Sel.Name == "MethodByName" && !strings.HasPrefix(where, "hive/awsd/gen/") && !strings.HasPrefix(where, "hive/test") {
-		t.Errorf("%s uses MethodByName: the linker would keep every method of the SDK", where)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"hive/ec2/base"
 	"hive/ec2/network"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // moreInterface is an interface that a launch gives to each instance besides the primary one.
@@ -35,7 +34,7 @@ var newInterfaceMembers = []string{
 func (l *launch) checkMore(list []types.InstanceNetworkInterfaceSpecification) (types.InstanceNetworkInterfaceSpecification, error) {
 	device := func(n types.InstanceNetworkInterfaceSpecification) int32 { return aws.ToInt32(n.DeviceIndex) }
 	list = slices.Clone(list)
-	order.Stable(list, func(a, b types.InstanceNetworkInterfaceSpecification) int { return cmp.Compare(device(a), device(b)) })
+	slices.SortStableFunc(list, func(a, b types.InstanceNetworkInterfaceSpecification) int { return cmp.Compare(device(a), device(b)) })
 	if device(list[0]) != 0 {
 		return list[0], base.Invalid("When specifying network interfaces, you must include a device at index 0.")
 	}

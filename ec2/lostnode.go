@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/order"
 	"hive/internal/supervise"
 	"hive/internal/tick"
 )
@@ -248,7 +247,7 @@ func (s *Service) rescue(ctx context.Context, from absent, stuck map[fsm.Instanc
 		}
 		return nil
 	})
-	order.By(all, func(a, b candidate) int {
+	slices.SortFunc(all, func(a, b candidate) int {
 		if a.priority != b.priority {
 			return b.priority - a.priority
 		}

@@ -16,7 +16,6 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // Tagging answers the Resource Groups Tagging API over the resources of EC2, the buckets of S3 and what IAM has.
@@ -87,7 +86,7 @@ func (t *Tagging) rows(ctx context.Context, c *principal.Caller) (out []taggedRo
 		}
 		return nil
 	})
-	order.By(out, func(a, b taggedRow) int { return strings.Compare(a.arn, b.arn) })
+	slices.SortFunc(out, func(a, b taggedRow) int { return strings.Compare(a.arn, b.arn) })
 	return out, err
 }
 

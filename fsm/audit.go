@@ -5,9 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
-
-	"hive/internal/order"
 )
 
 // AuditEvent is an event of the audit trail, as in CloudTrail. It describes a call that can change something.
@@ -142,7 +141,7 @@ func AuditSince(v *View, index uint64, max int) (events []AuditEvent, upTo uint6
 			out = append(out, placed{place, e})
 		}
 	}
-	order.By(out, func(a, b placed) int { return compare(a.key, b.key) })
+	slices.SortFunc(out, func(a, b placed) int { return compare(a.key, b.key) })
 	upTo = v.Index()
 	if cut != "" {
 		upTo = indexOfAudit(cut)

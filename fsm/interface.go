@@ -5,8 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-
-	"hive/internal/order"
 )
 
 // Addresses returns all addresses, the primary one first.
@@ -96,7 +94,7 @@ func InterfacesOf(v *View, id InstanceID) []Interface {
 	for _, n := range Interfaces.By(v, ByInstance, string(id)) {
 		out = append(out, n)
 	}
-	order.Stable(out, func(a, b Interface) int { return a.Device - b.Device })
+	slices.SortStableFunc(out, func(a, b Interface) int { return a.Device - b.Device })
 	return out
 }
 

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-
-	"hive/internal/order"
 )
 
 // NetworkACLID is the id of a network ACL: "acl-…".
@@ -126,7 +124,7 @@ func AssociationsOf(v *View, x NetworkACL) []NetworkACLAssociation {
 			}
 		}
 	}
-	order.By(out, func(a, b NetworkACLAssociation) int { return cmp.Compare(a.Subnet, b.Subnet) })
+	slices.SortFunc(out, func(a, b NetworkACLAssociation) int { return cmp.Compare(a.Subnet, b.Subnet) })
 	return out
 }
 

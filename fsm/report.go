@@ -2,8 +2,7 @@ package fsm
 
 import (
 	"cmp"
-
-	"hive/internal/order"
+	"slices"
 )
 
 // JobType is the kind of request that a job works on.
@@ -75,7 +74,7 @@ func (c *PutJob) Record(w *Writer) {
 		j.Result = nil
 		all = append(all, j)
 	}
-	order.By(all, func(a, b Job) int { return cmp.Or(cmp.Compare(a.Rev, b.Rev), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(all, func(a, b Job) int { return cmp.Or(cmp.Compare(a.Rev, b.Rev), cmp.Compare(a.ID, b.ID)) })
 	for len(all) > JobsKept {
 		jobs.Delete(w, keyOfJob(all[0].Account, all[0].Type, all[0].ID))
 		all = all[1:]

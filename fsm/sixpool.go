@@ -4,8 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
-
-	"hive/internal/order"
+	"slices"
 )
 
 // A pool of IPv6 addresses is a prefix of which each VPC gets a range. Instances there are reached by their own addresses.
@@ -86,6 +85,6 @@ func SixPools(v *View) (out []netip.Prefix) {
 			out = append(out, p)
 		}
 	}
-	order.By(out, netip.Prefix.Compare)
+	slices.SortFunc(out, netip.Prefix.Compare)
 	return out
 }

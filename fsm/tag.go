@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"hive/internal/order"
 )
 
 // ResourceTags are the tags of an EC2 resource or of a bucket.
@@ -60,7 +58,7 @@ func mergeTags(have, add []Tag) []Tag {
 			out = append(out, t)
 		}
 	}
-	order.By(out, func(a, b Tag) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(out, func(a, b Tag) int { return strings.Compare(a.Key, b.Key) })
 	return out
 }
 

@@ -18,7 +18,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"hive/fsm"
-	"hive/internal/order"
 	"hive/internal/tick"
 )
 
@@ -218,7 +217,7 @@ func (g *Gossip) Members() []Member {
 	for _, m := range g.members {
 		out = append(out, g.judgedLocked(m))
 	}
-	order.By(out, func(a, b Member) int { return strings.Compare(string(a.Node), string(b.Node)) })
+	slices.SortFunc(out, func(a, b Member) int { return strings.Compare(string(a.Node), string(b.Node)) })
 	return out
 }
 

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/order"
 	"hive/vm/qemu"
 	"hive/vm/qmp"
 )
@@ -91,7 +90,7 @@ func (g *guest) lookAs(node fsm.NodeID) (record, error) {
 		}
 		return nil
 	})
-	order.Stable(r.disks, func(x, y fsm.Volume) int { return r.rank(x) - r.rank(y) })
+	slices.SortStableFunc(r.disks, func(x, y fsm.Volume) int { return r.rank(x) - r.rank(y) })
 	return r, err
 }
 

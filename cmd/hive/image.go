@@ -9,13 +9,13 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/awscall"
-	"hive/internal/order"
 	"hive/node/admin"
 )
 
@@ -134,7 +134,7 @@ func (i imageClient) images(ctx context.Context, params url.Values) ([]listedIma
 			}
 		}
 	}
-	order.Stable(all, func(a, b listedImage) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(all, func(a, b listedImage) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
 }
 

@@ -15,7 +15,6 @@ import (
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // prefixListRow is a prefix list with its tags.
@@ -170,7 +169,7 @@ func references(d *fsm.Draft, id fsm.PrefixListID, resized sizes) []reference {
 	for _, t := range fsm.RouteTables.ReadBy(d, fsm.ByPrefixList, string(id)) {
 		out = append(out, reference{string(t.ID), t.Account, weighRoutes(d, t, resized) > maxRoutes})
 	}
-	order.By(out, func(a, b reference) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(out, func(a, b reference) int { return cmp.Compare(a.id, b.id) })
 	return out
 }
 

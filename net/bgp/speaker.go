@@ -15,7 +15,6 @@ import (
 	"sync"
 	"time"
 
-	"hive/internal/order"
 	"hive/internal/supervise"
 )
 
@@ -110,7 +109,7 @@ func (s *Speaker) Sessions() []Session {
 	for _, x := range s.sessions {
 		out = append(out, *x)
 	}
-	order.By(out, func(a, b Session) int { return a.Address.Compare(b.Address) })
+	slices.SortFunc(out, func(a, b Session) int { return a.Address.Compare(b.Address) })
 	return out
 }
 

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hive/fsm"
-	"hive/internal/order"
 	"hive/net/vpc"
 )
 
@@ -57,7 +56,7 @@ func (d *Dataplane) admitTunnels(want vpc.State, look bool) error {
 		for _, u := range d.known {
 			p.Members = append(p.Members, u.IP.Unmap())
 		}
-		order.By(p.Members, netip.Addr.Compare)
+		slices.SortFunc(p.Members, netip.Addr.Compare)
 		p.Members, p.Loopback = slices.Compact(p.Members), d.encrypted && d.transit == nil
 	}
 	if reflect.DeepEqual(d.admitted, &p) && (!look || len(p.VNIs) == 0) {

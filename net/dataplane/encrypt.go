@@ -13,7 +13,6 @@ import (
 	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // Encryption sends the tunnels between the nodes through WireGuard, and nowhere else; see transit.go.
@@ -77,7 +76,7 @@ func (d *Dataplane) wirePeers() (out []wirePeer, err error) {
 	if !remote {
 		return nil, nil
 	}
-	order.By(out, func(a, b wirePeer) int { return cmp.Or(a.ip.Compare(b.ip), cmp.Compare(a.port, b.port)) })
+	slices.SortFunc(out, func(a, b wirePeer) int { return cmp.Or(a.ip.Compare(b.ip), cmp.Compare(a.port, b.port)) })
 	return out, nil
 }
 

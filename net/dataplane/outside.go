@@ -15,7 +15,6 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"hive/internal/order"
 	"hive/net/vpc"
 )
 
@@ -215,7 +214,7 @@ func (d *Dataplane) applyHost(want vpc.State, whole bool) error {
 			h.Members = append(h.Members, u.IP.Unmap())
 		}
 	}
-	order.By(h.Members, netip.Addr.Compare)
+	slices.SortFunc(h.Members, netip.Addr.Compare)
 	h.Members = slices.Compact(h.Members)
 	closed, err := d.notForwarding()
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/order"
 	"hive/internal/supervise"
 	"hive/internal/tick"
 	"hive/net/dataplane"
@@ -175,7 +174,7 @@ func (x *interval) close(cfg Config, l fsm.FlowLog, to time.Time) {
 			add(record{flow: dataplane.Flow{Interface: id}, empty: true})
 		}
 	}
-	order.By(b.Records, slices.Compare[[]string])
+	slices.SortFunc(b.Records, slices.Compare[[]string])
 	if len(b.Records) > 0 {
 		x.unsent = append(x.unsent, b)
 	}

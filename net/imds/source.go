@@ -3,9 +3,9 @@ package imds
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // Instance has all records from which an instance's metadata are made.
@@ -65,7 +65,7 @@ func find(v *fsm.View, id fsm.VPCID, address netip.Addr) (i Instance, ok bool) {
 			i.Disks = append(i.Disks, x.Attachment.Device)
 		}
 	}
-	order.By(i.Disks, func(a, b string) int { return cmp.Compare(a, b) })
+	slices.SortFunc(i.Disks, func(a, b string) int { return cmp.Compare(a, b) })
 	i.Tags = fsm.TagsOf(v, string(i.ID))
 	i.Pushed, _ = fsm.PushedKeys.Get(v, i.ID)
 	findRole(v, &i)

@@ -6,8 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-
-	"hive/internal/order"
 )
 
 // Other programs delete the host's nftables tables: many firewalls begin with `nft flush ruleset`. So packets between
@@ -94,7 +92,7 @@ func WithBorder(rules []Ruleset, table Conntrack) []Ruleset {
 	for i, r := range out {
 		if r.Family == border.Family {
 			out[i].Sets, out[i].Chains = slices.Concat(r.Sets, border.Sets), slices.Concat(r.Chains, border.Chains)
-			order.By(out[i].Sets, func(a, b Set) int { return cmp.Compare(a.Name, b.Name) })
+			slices.SortFunc(out[i].Sets, func(a, b Set) int { return cmp.Compare(a.Name, b.Name) })
 		}
 	}
 	return out

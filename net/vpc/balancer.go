@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // The interfaces of load balancers are on every node, like those of endpoints. What a guest sends to a listener gets the address and port of a target
@@ -144,11 +143,11 @@ func (x *network) readBalancers(v *fsm.View) {
 			x.readListeners(v, b, listener{nic: n.ID, groups: n.Groups, address: address, zone: subnet.Zone}, at)
 			x.addNear(v, &name, subnet.Zone, address)
 		}
-		if order.By(name.Addresses, netip.Addr.Compare); len(name.Addresses) > 0 {
+		if slices.SortFunc(name.Addresses, netip.Addr.Compare); len(name.Addresses) > 0 {
 			x.services = append(x.services, name)
 		}
 	}
-	order.By(x.listeners, func(a, b listener) int {
+	slices.SortFunc(x.listeners, func(a, b listener) int {
 		return cmp.Or(a.address.Compare(b.address), cmp.Compare(a.protocol, b.protocol), cmp.Compare(a.port, b.port))
 	})
 }
@@ -225,7 +224,7 @@ func (x *network) targetsOf(v *fsm.View, group fsm.TargetGroup, zone string, at 
 	}
 	for _, list := range [][]netip.AddrPort{healthyNear, healthy, near, all} {
 		if len(list) > 0 {
-			order.By(list, netip.AddrPort.Compare)
+			slices.SortFunc(list, netip.AddrPort.Compare)
 			return slices.Compact(list)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // A connection keeps its target, unless the target group says that it ends when the target goes or fails. The node that has chosen the target knows the
@@ -56,8 +55,8 @@ func (x *network) doomedOf(v *fsm.View, group fsm.TargetGroup, serving []netip.A
 			out.Unhealthy = append(out.Unhealthy, to)
 		}
 	}
-	order.By(out.Registered, netip.AddrPort.Compare)
-	order.By(out.Unhealthy, netip.AddrPort.Compare)
+	slices.SortFunc(out.Registered, netip.AddrPort.Compare)
+	slices.SortFunc(out.Unhealthy, netip.AddrPort.Compare)
 	return out
 }
 

@@ -3,9 +3,9 @@ package vpc
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // The interfaces of a VPC's endpoints are on every node: each namespace has their addresses, and hands what arrives there to the AWS API in
@@ -73,16 +73,16 @@ func (x *network) readEndpoints(v *fsm.View) {
 		if len(addresses) == 0 {
 			continue
 		}
-		order.By(addresses, netip.Addr.Compare)
+		slices.SortFunc(addresses, netip.Addr.Compare)
 		x.services = append(x.services, ServiceName{Name: e.OwnName(), Addresses: addresses})
 		if e.Names {
 			x.services = append(x.services, ServiceName{Name: e.ServiceName(), Addresses: addresses})
 		}
 	}
-	order.By(x.endpoints, func(a, b endpointPort) int {
+	slices.SortFunc(x.endpoints, func(a, b endpointPort) int {
 		return cmp.Or(a.address.Compare(b.address), a.six.Compare(b.six), cmp.Compare(a.id, b.id))
 	})
-	order.By(x.services, func(a, b ServiceName) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(x.services, func(a, b ServiceName) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // addEndpoints adds the chains that judge what guests send to endpoints, and the map that leads it to the API.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // Hosted is a hosted zone that the instances of a VPC see.
@@ -26,7 +25,7 @@ type HostedRecord struct {
 // readHosted returns the hosted zones of a VPC. A private zone hides a public one of the same name.
 func readHosted(v *fsm.View, x fsm.VPC) (out []Hosted) {
 	zones := slices.Collect(fsm.ZonesOf(v, x))
-	order.Stable(zones, func(a, b fsm.HostedZone) int {
+	slices.SortStableFunc(zones, func(a, b fsm.HostedZone) int {
 		if c := cmp.Compare(a.Name, b.Name); c != 0 || a.Private == b.Private {
 			return c
 		}
@@ -59,7 +58,7 @@ func readHosted(v *fsm.View, x fsm.VPC) (out []Hosted) {
 				h.Records = append(h.Records, HostedRecord{Name: strings.TrimSuffix(r.Name, "."), Type: r.Type, TTL: uint32(to.TTL), Values: to.Values})
 			}
 		}
-		order.By(h.Records, func(a, b HostedRecord) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Type, b.Type)) })
+		slices.SortFunc(h.Records, func(a, b HostedRecord) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Type, b.Type)) })
 		out = append(out, h)
 	}
 	return out

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // A route table can lead to an interface, whose instance passes packets on: a NAT instance, a firewall or a VPN gateway. The packets of the
@@ -166,11 +165,11 @@ func (s *Space) addTables(x *network, node fsm.NodeID, underlay map[fsm.NodeID]U
 		s.Tables = append(s.Tables, *t)
 	}
 	s.sortTables()
-	order.By(s.Hops, func(a, b Hop) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(s.Hops, func(a, b Hop) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 func (s *Space) sortTables() {
-	order.By(s.Tables, func(a, b Table) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortFunc(s.Tables, func(a, b Table) int { return cmp.Compare(a.Number, b.Number) })
 }
 
 var everywhere = netip.PrefixFrom(netip.IPv4Unspecified(), 0)

@@ -5,10 +5,10 @@ import (
 	"crypto/sha256"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // TapLinks begins the names of taps.
@@ -81,7 +81,7 @@ func (x *network) zone(region string) Zone {
 	for _, cidr := range x.sixSubnets {
 		z.Six = append(z.Six, cidr)
 	}
-	order.By(z.Six, netip.Prefix.Compare)
+	slices.SortFunc(z.Six, netip.Prefix.Compare)
 	z.addNames(x)
 	return z
 }
@@ -97,7 +97,7 @@ func (z *Zone) addNames(x *network) {
 		}
 		z.addSixNames(p)
 	}
-	order.Stable(z.Names, func(a, b Name) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(z.Names, func(a, b Name) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // addSixNames has the name of a port's instance resolve to the primary IPv6 address of its primary interface, and all its IPv6 addresses

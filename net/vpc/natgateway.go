@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // A NAT gateway is on one node. The nodes of the instances send there, by the VPC's tunnel, what a route table leads to it. Its node gives
@@ -98,7 +97,7 @@ func (x *network) sortedNATs() (out []natGateway) {
 	for _, g := range x.nats {
 		out = append(out, g)
 	}
-	order.By(out, func(a, b natGateway) int { return a.private[0].Compare(b.private[0]) })
+	slices.SortFunc(out, func(a, b natGateway) int { return a.private[0].Compare(b.private[0]) })
 	return out
 }
 

@@ -3,8 +3,6 @@ package vpc
 import (
 	"net/netip"
 	"slices"
-
-	"hive/internal/order"
 )
 
 // A VPC whose subnets have a route to an internet gateway has a link to the host, "out". What leaves by it gets the namespace's own
@@ -150,7 +148,7 @@ func HostRules(h Host) Ruleset {
 		when(Drop, is(Version, "ipv4"), in(openedSet, InLink)),
 	)
 	for _, s := range []*Set{&uplinks, &members, &opened, &public, &answered} {
-		order.By(s.Elements, func(a, b Element) int { return slices.Compare(a.Key, b.Key) })
+		slices.SortFunc(s.Elements, func(a, b Element) int { return slices.Compare(a.Key, b.Key) })
 	}
 	out := Ruleset{
 		Family: "inet", Sets: []Set{answered, members, opened, public, uplinks},

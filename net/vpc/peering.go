@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // Two peered VPCs are joined by a link between their namespaces. Packets cross it on the node of the instance that belongs to the first of
@@ -129,9 +128,9 @@ func (f facts) readPeers(v *fsm.View, x *network) {
 				}
 			}
 		}
-		order.By(w.addresses, netip.Addr.Compare)
+		slices.SortFunc(w.addresses, netip.Addr.Compare)
 	}
-	order.By(x.far, func(a, b farPort) int { return a.at.Compare(b.at) })
+	slices.SortFunc(x.far, func(a, b farPort) int { return a.at.Compare(b.at) })
 	x.readFarSix()
 }
 
@@ -176,10 +175,10 @@ func readCrossings(v *fsm.View, x *network) (out []crossing) {
 		}
 	}
 	for _, w := range out {
-		order.By(w.subnets, netip.Prefix.Compare)
-		order.By(w.sixSubnets, netip.Prefix.Compare)
+		slices.SortFunc(w.subnets, netip.Prefix.Compare)
+		slices.SortFunc(w.sixSubnets, netip.Prefix.Compare)
 	}
-	order.By(out, func(a, b crossing) int { return cmp.Compare(a.table, b.table) })
+	slices.SortFunc(out, func(a, b crossing) int { return cmp.Compare(a.table, b.table) })
 	return out
 }
 
@@ -191,7 +190,7 @@ func legsOf(t fsm.RouteTable) (out []leg) {
 			out = append(out, leg{to, r.Target})
 		}
 	}
-	order.By(out, func(a, b leg) int { return cmp.Or(b.to.Bits()-a.to.Bits(), a.to.Addr().Compare(b.to.Addr())) })
+	slices.SortFunc(out, func(a, b leg) int { return cmp.Or(b.to.Bits()-a.to.Bits(), a.to.Addr().Compare(b.to.Addr())) })
 	return out
 }
 
@@ -236,7 +235,7 @@ func (s *Space) addPeers(x *network, node fsm.NodeID, underlay map[fsm.NodeID]Un
 		}
 		s.Peers = append(s.Peers, p)
 	}
-	order.By(s.Peers, func(a, b Peer) int { return cmp.Compare(a.VPC, b.VPC) })
+	slices.SortFunc(s.Peers, func(a, b Peer) int { return cmp.Compare(a.VPC, b.VPC) })
 	for _, p := range x.far {
 		i := slices.IndexFunc(s.Peers, func(l Peer) bool { return l.VPC == p.vpc.ID })
 		if far, ok := underlay[p.instance.Node]; i >= 0 && (x.vpc.ID < p.vpc.ID || p.on(node)) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // Planner computes the network of a node like Wanted, again and again. It keeps what it has read and computed, and does again only what
@@ -173,7 +172,7 @@ func (s Space) withGroups(x *network) []Ruleset {
 			sets = append(sets, have)
 		}
 	}
-	order.By(sets, func(a, b Set) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(sets, func(a, b Set) int { return cmp.Compare(a.Name, b.Name) })
 	r.Sets = sets
 	return out
 }

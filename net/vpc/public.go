@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // An instance with a public address never sees that address. In the VPC's namespace, packets from outside to the public address go to
@@ -45,7 +44,7 @@ func (f facts) allPublic() (out []netip.Addr) {
 			}
 		}
 	}
-	order.By(out, netip.Addr.Compare)
+	slices.SortFunc(out, netip.Addr.Compare)
 	return out
 }
 
@@ -69,7 +68,7 @@ func (s *Space) addPublic(x *network, public map[fsm.InterfaceID][]fsm.Address) 
 			}
 		}
 	}
-	order.By(s.Public, func(a, b Public) int { return a.Address.Compare(b.Address) })
+	slices.SortFunc(s.Public, func(a, b Public) int { return a.Address.Compare(b.Address) })
 }
 
 // addPublic has the public names of the VPC's instances resolve to their private addresses. Elsewhere they belong to the public addresses.
@@ -84,7 +83,7 @@ func (z *Zone) addPublic(x *network, f facts) {
 			}
 		}
 	}
-	order.Stable(z.Names, func(a, b Name) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(z.Names, func(a, b Name) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 func publicMaps(list []Public) []Set {

@@ -3,8 +3,6 @@ package vpc
 import (
 	"cmp"
 	"slices"
-
-	"hive/internal/order"
 )
 
 // Ruleset is one table of a namespace's firewall, in the terms of nft's language.
@@ -209,9 +207,9 @@ func rules(s Space, x *network) []Ruleset {
 // sort brings the sets and their elements into order.
 func (r Ruleset) sort() {
 	for i := range r.Sets {
-		order.By(r.Sets[i].Elements, func(a, b Element) int { return slices.Compare(a.Key, b.Key) })
+		slices.SortFunc(r.Sets[i].Elements, func(a, b Element) int { return slices.Compare(a.Key, b.Key) })
 	}
-	order.By(r.Sets, func(a, b Set) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(r.Sets, func(a, b Set) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // arpRules drop ARP packets in which a guest claims another's address. The kernel remembers the senders in a table

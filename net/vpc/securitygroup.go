@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // A guest's outgoing packets pass the chain "from-TAP", its incoming ones "to-TAP". Both jump to the chains of the guest's security
@@ -101,7 +100,7 @@ func (d direction) permitted(rules []fsm.SecurityGroupRule, f family) []Rule {
 		}
 		out = append(out, when(Accept, append(match, protocolOf(r)...)...))
 	}
-	order.By(out, func(a, b Rule) int { return cmp.Compare(a.String(), b.String()) })
+	slices.SortFunc(out, func(a, b Rule) int { return cmp.Compare(a.String(), b.String()) })
 	return slices.CompactFunc(out, func(a, b Rule) bool { return a.String() == b.String() })
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // A VPC has IPv6 as soon as one of its subnets has a range. Routes lead to an address over the link-local address that belongs to the next
@@ -201,7 +200,7 @@ func (n *Six) through(links string) (out []netip.Prefix) {
 
 // apart sorts ranges and removes those that are within others.
 func apart(list []netip.Prefix) (out []netip.Prefix) {
-	order.By(list, netip.Prefix.Compare) // a range comes before those within it
+	slices.SortFunc(list, netip.Prefix.Compare) // a range comes before those within it
 	for _, p := range list {
 		if len(out) == 0 || !out[len(out)-1].Overlaps(p) {
 			out = append(out, p)
@@ -239,7 +238,7 @@ func (x *network) readFarSix() {
 			}
 		}
 	}
-	order.By(x.farSix, func(a, b farPort) int { return a.six[0].Compare(b.six[0]) })
+	slices.SortFunc(x.farSix, func(a, b farPort) int { return a.six[0].Compare(b.six[0]) })
 }
 
 // DUID returns the identifier of a VPC's DHCPv6 server (RFC 8415, 11.5). It is the same on every node, so that a guest that moves to another

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // addSixTables adds the routing tables of IPv6. They have the numbers and the links of those of IPv4.
@@ -41,7 +40,7 @@ func (s *Space) sixLeads(x *network, r routing, node fsm.NodeID, underlay map[fs
 			out = append(out, Route{To: cidr, Kind: Continue})
 		}
 	}
-	order.By(out, func(a, b Route) int { return a.To.Compare(b.To) })
+	slices.SortFunc(out, func(a, b Route) int { return a.To.Compare(b.To) })
 	for _, l := range r.six {
 		at, ok := x.place[l.nic]
 		switch {

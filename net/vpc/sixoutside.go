@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-
-	"hive/internal/order"
 )
 
 // What leaves a VPC by IPv6 takes the link to the host as well. If the guest's address is a unique local one (RFC 4193), the packet gets the
@@ -55,13 +53,13 @@ func (r *Ruleset) addHostSix(h Host) {
 			members.Elements = append(members.Elements, Element{Key: []string{a.String()}})
 		}
 	}
-	order.By(members.Elements, func(a, b Element) int { return slices.Compare(a.Key, b.Key) })
+	slices.SortFunc(members.Elements, func(a, b Element) int { return slices.Compare(a.Key, b.Key) })
 	if h.SixOpened {
 		opened.Elements = []Element{{Key: []string{"all"}}}
 	}
 	answered, sets := h.answeredSix()
 	r.Sets = slices.Concat(r.Sets, []Set{members, opened}, sets)
-	order.By(r.Sets, func(a, b Set) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(r.Sets, func(a, b Set) int { return cmp.Compare(a.Name, b.Name) })
 	for i := range r.Chains {
 		c := &r.Chains[i]
 		switch c.Name {

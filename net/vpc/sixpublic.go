@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // An instance with an address of a public IPv6 range is reached from outside by that address, and sends with it. Nothing translates it. The
@@ -49,7 +48,7 @@ func (n *Six) addPublic(x *network, node fsm.NodeID) {
 			}
 		}
 	}
-	order.By(n.Public, netip.Prefix.Compare)
+	slices.SortFunc(n.Public, netip.Prefix.Compare)
 }
 
 // keepSource lets public addresses leave as they are.
@@ -113,7 +112,7 @@ func (h Host) answeredSix() (rules []Rule, sets []Set) {
 	}
 	sets = []Set{single, ranges, linkSet(SixRoutersSet, h.SixRouters), linkSet(SixProxiesSet, h.SixProxies)}
 	for _, s := range sets {
-		order.By(s.Elements, func(a, b Element) int { return slices.Compare(a.Key, b.Key) })
+		slices.SortFunc(s.Elements, func(a, b Element) int { return slices.Compare(a.Key, b.Key) })
 	}
 	for _, s := range sets[:2] {
 		rules = append(rules, when(Accept, in(uplinkSet, OutLink), in(s.Name, SixDestination)))

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"hive/internal/order"
 )
 
 // An interpreter of the firewall for one packet. It reads the same rules as the kernel gets, so a trace cannot disagree with the data plane.
@@ -84,7 +82,7 @@ func newFirewall(r Ruleset) firewall {
 		}
 	}
 	for _, list := range f.hooked {
-		order.Stable(list, func(a, b Chain) int { return cmp.Compare(a.Priority, b.Priority) })
+		slices.SortStableFunc(list, func(a, b Chain) int { return cmp.Compare(a.Priority, b.Priority) })
 	}
 	return f
 }

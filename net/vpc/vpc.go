@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // Underlay is a node's tunnel endpoint.
@@ -329,7 +328,7 @@ func (f facts) wanted(node fsm.NodeID, underlay map[fsm.NodeID]Underlay, same ma
 		}
 	}
 	slices.Sort(s.Skipped)
-	order.By(s.Spaces, func(a, b Space) int { return cmp.Compare(a.VPC, b.VPC) })
+	slices.SortFunc(s.Spaces, func(a, b Space) int { return cmp.Compare(a.VPC, b.VPC) })
 	return s
 }
 
@@ -340,7 +339,7 @@ func (x *network) inUse() bool {
 
 // order sorts the ports.
 func (x *network) order() {
-	order.By(x.ports, func(a, b port) int { return a.address.Compare(b.address) })
+	slices.SortFunc(x.ports, func(a, b port) int { return a.address.Compare(b.address) })
 	x.place = make(map[fsm.InterfaceID]int, len(x.ports))
 	for i, p := range x.ports {
 		x.place[p.ID] = i
@@ -371,7 +370,7 @@ func (x *network) space(node fsm.NodeID, f facts, underlay map[fsm.NodeID]Underl
 			s.Addresses = append(s.Addresses, g.private)
 		}
 	}
-	order.By(s.Addresses, netip.Addr.Compare)
+	slices.SortFunc(s.Addresses, netip.Addr.Compare)
 	s.Addresses = slices.Compact(s.Addresses)
 	if own, ok := underlay[node]; ok {
 		s.Tunnel = &Tunnel{VNI: x.vpc.VNI, Local: own, MAC: NodeMAC(node)}

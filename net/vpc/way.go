@@ -3,9 +3,9 @@ package vpc
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // way is a route of a subnet's route table. What it leads to depends on the kind of target and on the node.
@@ -46,7 +46,7 @@ func readWays(v *fsm.View, x fsm.VPC, f family) (out []way) {
 			out = append(out, w)
 		}
 	}
-	order.By(out, func(a, b way) int {
+	slices.SortFunc(out, func(a, b way) int {
 		return cmp.Or(a.from.Addr().Compare(b.from.Addr()), cmp.Compare(b.to.Bits(), a.to.Bits()), a.to.Addr().Compare(b.to.Addr()))
 	})
 	return out

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // Registry changes the cluster's members and settings. Each change is one command with the next signed epoch.
@@ -68,7 +67,7 @@ func membersOf(v *fsm.View) []fsm.Member {
 	for _, m := range fsm.Members.Scan(v, "") {
 		out = append(out, m)
 	}
-	order.By(out, func(a, b fsm.Member) int { return strings.Compare(string(a.ID), string(b.ID)) })
+	slices.SortFunc(out, func(a, b fsm.Member) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	return out
 }
 

@@ -17,7 +17,6 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 const (
@@ -299,7 +298,7 @@ func (s *Service) tries(ctx context.Context, w *work) (out []*ec2.RunInstancesIn
 				zones[m.Zone] += units(&m)
 			}
 		}
-		order.Stable(sites, func(a, b site) int { return cmp.Compare(zones[a.zone], zones[b.zone]) })
+		slices.SortStableFunc(sites, func(a, b site) int { return cmp.Compare(zones[a.zone], zones[b.zone]) })
 		for _, at := range sites {
 			for _, r := range recipes {
 				in, err := request(v, &w.group, r, at)

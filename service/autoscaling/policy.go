@@ -14,7 +14,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // Types of policies.
@@ -73,7 +72,7 @@ func checkSteps(steps []types.StepAdjustment) error {
 		return invalid("A policy of type %s must have 1 to %d step adjustments.", stepwise, maxSteps)
 	}
 	sorted := slices.Clone(steps)
-	order.By(sorted, func(a, b types.StepAdjustment) int { return cmp.Compare(lower(a), lower(b)) })
+	slices.SortFunc(sorted, func(a, b types.StepAdjustment) int { return cmp.Compare(lower(a), lower(b)) })
 	for i, x := range sorted {
 		if sum := aws.ToFloat64(x.MetricIntervalLowerBound) + aws.ToFloat64(x.MetricIntervalUpperBound); math.IsNaN(sum) ||
 			math.IsInf(sum, 0) || lower(x) >= upper(x) || i > 0 && lower(x) < upper(sorted[i-1]) {

@@ -17,7 +17,6 @@ import (
 	"hive/awsd/operation"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 const (
@@ -88,7 +87,7 @@ func refreshesOf(v *fsm.View, g *fsm.ScalingGroup) (out []refresh, err error) {
 		}
 		out = append(out, x)
 	}
-	order.By(out, func(a, b refresh) int { return cmp.Compare(b.Began, a.Began) })
+	slices.SortFunc(out, func(a, b refresh) int { return cmp.Compare(b.Began, a.Began) })
 	return out, nil
 }
 

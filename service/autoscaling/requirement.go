@@ -17,7 +17,6 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // InstanceTypes has the operations of EC2 that tell which instance types the cluster can run.
@@ -83,7 +82,7 @@ func (s *Service) recipes(ctx context.Context, owner fsm.AccountID, d *definitio
 	if err != nil {
 		return nil, err
 	}
-	order.Stable(known.InstanceTypes, cheaper)
+	slices.SortStableFunc(known.InstanceTypes, cheaper)
 	var out []recipe
 	for _, t := range known.InstanceTypes {
 		if r, ok := meets[string(t.InstanceType)]; ok {

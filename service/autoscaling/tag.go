@@ -13,7 +13,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // taggedType is the only type of resource that has tags here.
@@ -43,7 +42,7 @@ func (s *Service) retag(have []fsm.ScalingTag, more []types.Tag) ([]fsm.ScalingT
 	if err := operation.CheckTags(codes, all); err != nil { // how many they are together
 		return nil, err
 	}
-	order.By(out, func(a, b fsm.ScalingTag) int { return strings.Compare(a.Tag.Key, b.Tag.Key) })
+	slices.SortFunc(out, func(a, b fsm.ScalingTag) int { return strings.Compare(a.Tag.Key, b.Tag.Key) })
 	return out, nil
 }
 

@@ -13,7 +13,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // attribute is a setting of a load balancer, a target group or a listener. One with neither words nor a largest number always has its usual value here.
@@ -145,7 +144,7 @@ func alter(have []fsm.Tag, of []attribute, changes []fsm.Tag) ([]fsm.Tag, error)
 			out = append(out, t)
 		}
 	}
-	order.By(out, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(out, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
 	return out, nil
 }
 

@@ -12,7 +12,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // maxListeners is how many listeners a load balancer can have, as in AWS.
@@ -80,7 +79,7 @@ func duplicate(balancer string) error {
 }
 
 func saveListeners(d *fsm.Draft, x *fsm.LoadBalancer) {
-	order.By(x.Listeners, func(a, b fsm.Listener) int { return int(a.Port) - int(b.Port) })
+	slices.SortFunc(x.Listeners, func(a, b fsm.Listener) int { return int(a.Port) - int(b.Port) })
 	fsm.LoadBalancers.Save(d, x.Key(), *x)
 }
 

@@ -12,7 +12,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // retag returns tags with further ones, which replace those of the same key.
@@ -30,7 +29,7 @@ func (s *Service) retag(have []fsm.Tag, more []types.Tag) ([]fsm.Tag, error) {
 	if err := operation.CheckTags(&s.steps.Service.Parameters, out); err != nil {
 		return nil, err
 	}
-	order.By(out, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(out, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
 	return out, nil
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // maxTargets is how many targets a group can have, as in AWS.
@@ -65,7 +64,7 @@ func fewEnough(v *fsm.View, changed *fsm.TargetGroup, asked []fsm.Target) error 
 }
 
 func inOrder(targets []fsm.Target) {
-	order.By(targets, func(a, b fsm.Target) int {
+	slices.SortFunc(targets, func(a, b fsm.Target) int {
 		if a.ID != b.ID {
 			return strings.Compare(a.ID, b.ID)
 		}

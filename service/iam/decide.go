@@ -11,7 +11,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // decide runs Steps.Decide and logs the change under name. A record that was removed meanwhile is read again, like one that was
@@ -31,7 +30,7 @@ func (s *Service) decide(ctx context.Context, c *principal.Caller, name string, 
 // pageOfTags returns the requested page of tags, in order of key.
 func pageOfTags(p operation.Page, tags []fsm.Tag) ([]types.Tag, *string) {
 	tags = slices.Clone(tags)
-	order.By(tags, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(tags, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
 	tags, next := operation.Cut(p, tags, func(t fsm.Tag) string { return t.Key })
 	return tagsOut(tags), next
 }

@@ -16,7 +16,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // accessReport is the result of GenerateServiceLastAccessedDetails. It lists the services that the policies of an entity allow, and
@@ -67,7 +66,7 @@ func (s *Service) GenerateServiceLastAccessedDetails(ctx context.Context, c *pri
 				report.Services = append(report.Services, accessedService{service.Actions, service.Product, usersOf(v, entities, service.Name)})
 			}
 		}
-		order.By(report.Services, func(a, b accessedService) int { return cmp.Compare(a.Namespace, b.Namespace) })
+		slices.SortFunc(report.Services, func(a, b accessedService) int { return cmp.Compare(a.Namespace, b.Namespace) })
 		plain, err := json.Marshal(report)
 		if err != nil {
 			return nil, fmt.Errorf("write a report of access: %w", err)
@@ -130,7 +129,7 @@ func usersOf(v *fsm.View, entities []fsm.Entity, service string) []accessEntity 
 		}
 		out = append(out, a)
 	}
-	order.By(out, func(a, b accessEntity) int { return cmp.Or(cmp.Compare(b.Used, a.Used), cmp.Compare(a.ARN, b.ARN)) })
+	slices.SortFunc(out, func(a, b accessEntity) int { return cmp.Or(cmp.Compare(b.Used, a.Used), cmp.Compare(a.ARN, b.ARN)) })
 	return slices.CompactFunc(out, func(a, b accessEntity) bool { return a.ID == b.ID })
 }
 
@@ -230,7 +229,7 @@ func (s *Service) GetServiceLastAccessedDetailsWithEntities(ctx context.Context,
 		return nil, param.InvalidInput("The service namespace %s is not in the report of job %s.", param.Quoted(namespace), job.ID)
 	}
 	entities := report.Services[i].Entities
-	order.By(entities, func(a, b accessEntity) int { return cmp.Compare(a.ARN, b.ARN) })
+	slices.SortFunc(entities, func(a, b accessEntity) int { return cmp.Compare(a.ARN, b.ARN) })
 	entities, next := operation.Cut(p, entities, func(e accessEntity) string { return e.ARN })
 	out := &awsiam.GetServiceLastAccessedDetailsWithEntitiesOutput{
 		JobStatus: types.JobStatusTypeCompleted, JobCreationDate: date(job.Created), JobCompletionDate: date(job.Created),

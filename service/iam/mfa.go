@@ -8,6 +8,7 @@ import (
 	"image/png"
 	"io"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -19,7 +20,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 const (
@@ -329,7 +329,7 @@ func (s *Service) ListMFADevices(ctx context.Context, c *principal.Caller, in *a
 	if err != nil {
 		return nil, err
 	}
-	order.By(devices, func(a, b fsm.MFADevice) int { return strings.Compare(a.Serial(), b.Serial()) })
+	slices.SortFunc(devices, func(a, b fsm.MFADevice) int { return strings.Compare(a.Serial(), b.Serial()) })
 	devices, next := operation.Cut(p, devices, fsm.MFADevice.Serial)
 	out := &awsiam.ListMFADevicesOutput{MFADevices: []types.MFADevice{}, IsTruncated: next != nil, Marker: next}
 	for _, d := range devices {

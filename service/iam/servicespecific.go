@@ -17,7 +17,6 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 const (
@@ -166,7 +165,7 @@ func (s *Service) ListServiceSpecificCredentials(ctx context.Context, c *princip
 		return nil, err
 	}
 	key := func(m types.ServiceSpecificCredentialMetadata) string { return *m.ServiceSpecificCredentialId }
-	order.By(found, func(a, b types.ServiceSpecificCredentialMetadata) int { return strings.Compare(key(a), key(b)) })
+	slices.SortFunc(found, func(a, b types.ServiceSpecificCredentialMetadata) int { return strings.Compare(key(a), key(b)) })
 	found, next := operation.Cut(p, found, key)
 	return &awsiam.ListServiceSpecificCredentialsOutput{ServiceSpecificCredentials: found, IsTruncated: next != nil, Marker: next}, nil
 }

@@ -13,7 +13,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 const (
@@ -252,7 +251,7 @@ func (s *Service) ListHostedZonesByName(ctx context.Context, c *principal.Caller
 		return nil, err
 	}
 	place := func(name, id string) string { return fsm.RecordSetKey("", "", name, id) }
-	order.By(all, func(a, b fsm.HostedZone) int {
+	slices.SortFunc(all, func(a, b fsm.HostedZone) int {
 		return cmp.Compare(place(a.Name, string(a.ID)), place(b.Name, string(b.ID)))
 	})
 	if from != "" {

@@ -13,7 +13,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // GetParameter returns the value of a parameter: the newest one, or that of a version or a label.
@@ -127,7 +126,7 @@ func (s *Service) list(ctx context.Context, c *principal.Caller, filters []types
 		return nil
 	})
 	out = slices.DeleteFunc(out, func(x found) bool { return !matches(x, filters) })
-	order.By(out, func(a, b found) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(out, func(a, b found) int { return strings.Compare(a.Name, b.Name) })
 	return out, err
 }
 

@@ -15,7 +15,6 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/internal/order"
 )
 
 // tagsOf checks and returns the tags of a request.
@@ -66,7 +65,7 @@ func (s *Service) AddTagsToResource(ctx context.Context, c *principal.Caller, in
 			return slices.ContainsFunc(tags, func(o fsm.Tag) bool { return o.Key == t.Key })
 		})
 		have = append(have, tags...)
-		order.By(have, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
+		slices.SortFunc(have, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
 		if len(have) > fsm.MaxResourceTags {
 			codes := ssmapi.API().Service.Parameters
 			return nil, codes.ManyTags(fsm.MaxResourceTags)

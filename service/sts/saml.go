@@ -20,7 +20,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/internal/order"
 	"hive/service/iam/saml"
 )
 
@@ -258,7 +257,7 @@ func (id *samlIdentity) into(ask *assumption, c *principal.Caller) error {
 			ask.session.Tags = append(ask.session.Tags, principal.Tag{Key: key, Value: values[0]})
 		}
 	}
-	order.By(ask.session.Tags, func(a, b principal.Tag) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(ask.session.Tags, func(a, b principal.Tag) int { return strings.Compare(a.Key, b.Key) })
 	if err := checkSessionTags(ask.session.Tags); err != nil {
 		return err
 	}
