@@ -92,7 +92,7 @@ matrix:
 clients:
 	@test/scripts/install.sh test
 	@test/scripts/install.sh clients
-	go test -count=1 -tags=clients -timeout=30m -run='^TestThreeNodes$$/^S3By|^TestS3ByMoreClients$$|^TestTerraform|^TestPacker' -v ./test
+	go test -count=1 -tags=system,clients -timeout=30m -run='^TestThreeNodes$$/^S3By|^TestS3ByMoreClients$$|^TestTerraform|^TestPacker' -v ./test
 
 bench:
 	@test/scripts/install.sh bench
@@ -121,9 +121,9 @@ nightly:
 	@test/scripts/install.sh test
 	@test/scripts/install.sh guest-debian
 	go run ./test/run -only=fuzz -fuzzruns=200000
-	go test -count=1 -tags=nightly -run='^(TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved|TestAClientOfAStickyGroupKeepsItsTarget|TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo|TestBothEndsLearnThatAConnectionHasEnded)$$' -v ./net/dataplane
-	go test -count=1 -tags=nightly -run='^TestColdObjectsComeBackFromABackup$$' ./node
-	go test -count=1 -tags=nightly -timeout=5h -run='^(TestADatabaseLosesNothingInAHundredLosses|TestGuestsShareAVolumeThroughFaults|TestGuestsOutliveTheControlPlane|TestAGuestOfTwoVotersIsNeverFenced|TestACloudInitGuest|TestAnARMGuestHasAWholeLife|TestAGuestKeepsItsTPMAndItsSecureBoot|TestDevicesGoToGuestsOfAnEmulatedHost|TestThePackageRunsANodeUnderSystemd|TestMachinesWithThePackageFormAClusterAndReboot|TestAnInstalledProgramDoesItsJobElsewhere|TestTheRPMForARMServesObjects|TestTenNodesThroughTheirYears)$$' -v ./test
+	go test -count=1 -tags=system,nightly -run='^(TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved|TestAClientOfAStickyGroupKeepsItsTarget|TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo|TestBothEndsLearnThatAConnectionHasEnded)$$' -v ./net/dataplane
+	go test -count=1 -tags=system,nightly -run='^TestColdObjectsComeBackFromABackup$$' ./node
+	go test -count=1 -tags=system,nightly -timeout=5h -run='^(TestADatabaseLosesNothingInAHundredLosses|TestGuestsShareAVolumeThroughFaults|TestGuestsOutliveTheControlPlane|TestAGuestOfTwoVotersIsNeverFenced|TestACloudInitGuest|TestAnARMGuestHasAWholeLife|TestAGuestKeepsItsTPMAndItsSecureBoot|TestDevicesGoToGuestsOfAnEmulatedHost|TestThePackageRunsANodeUnderSystemd|TestMachinesWithThePackageFormAClusterAndReboot|TestAnInstalledProgramDoesItsJobElsewhere|TestTheRPMForARMServesObjects|TestTenNodesThroughTheirYears)$$' -v ./test
 
 PREFIX ?= /usr/local
 DESTDIR ?=

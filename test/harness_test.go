@@ -1,3 +1,5 @@
+//go:build system
+
 // Package test runs the built program in clusters of real processes, with faults. It uses the aws CLI, boto3 and the
 // Go SDK, as users do, and never links the program's implementations.
 package test

@@ -186,7 +186,7 @@ func plan(ctx context.Context, race bool, fuzzRuns int) ([]stage, error) {
 		stages = append(stages, fuzz...)
 	}
 	system := stage{name: "whole system", limit: 42 * time.Minute, race: race,
-		args: []string{"-count=1", "-vet=off", "-timeout=40m", fmt.Sprintf("-parallel=%d", clusters), "./test/..."}}
+		args: []string{"-tags=system", "-count=1", "-vet=off", "-timeout=40m", fmt.Sprintf("-parallel=%d", clusters), "./test/..."}}
 	if race {
 		system.args = append([]string{"-race"}, system.args...)
 	}
