@@ -19,7 +19,7 @@ var unsupervised = []string{
 	// HTTP servers, which recover from each request's panic.
 	"hive/awsd/...", "hive/node/console", "hive/node/admin/socket",
 	// Primitives that evaluate no input.
-	"hive/internal/supervise", "hive/internal/tick", "hive/internal/carry", "hive/internal/quiet", "hive/s3/multimd5",
+	"hive/internal/supervise", "hive/internal/carry", "hive/s3/multimd5",
 	// Not part of the daemon.
 	"hive/cmd/...", "hive/test/...", "hive/node/testcluster", "hive/node/operator/operatortest",
 }

@@ -88,14 +88,8 @@ func New(cfg Config) (*Gossip, error) {
 	if err != nil {
 		return nil, err
 	}
-	port, err := openPort(hostPort{conf.BindAddr, conf.BindPort}, cfg.Log)
-	if err != nil {
-		return nil, fmt.Errorf("gossip: %w", err)
-	}
-	conf.Transport = port
-	<-tick.After(probeEvery) // memberlist's clocks begin here, so that all nodes probe and answer at the same moments
 	if g.list, err = memberlist.Create(conf); err != nil {
-		return nil, errors.Join(fmt.Errorf("gossip: %w", err), port.Shutdown())
+		return nil, fmt.Errorf("gossip: %w", err)
 	}
 	return g, nil
 }

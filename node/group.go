@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/quiet"
 	"hive/internal/vfs"
 	"hive/node/admin"
 	"hive/node/cluster"
@@ -39,7 +38,7 @@ func (n *Node) openGroups() error {
 		return err
 	}
 	n.heart = raftnode.NewHeart(raftnode.HeartConfig{
-		Node: n.cfg.Node, Listener: n.port.Stream(protoHeart), Awake: quiet.Glance, Log: n.log,
+		Node: n.cfg.Node, Listener: n.port.Stream(protoHeart), Log: n.log,
 		Dial: func(ctx context.Context, node fsm.NodeID) (net.Conn, error) {
 			return n.port.Dial(ctx, node, protoHeart)
 		},

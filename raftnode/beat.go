@@ -69,8 +69,7 @@ func (g *Group) listen(l *live, since time.Time) <-chan time.Time {
 	limit := l.trans.silent()
 	if left := limit - time.Since(since); left > 0 && l.raft.State() == raft.Follower {
 		g.setPatience(l, ordinary*patience)
-		l.trans.silence.Set(left)
-		return l.trans.silence.Rings
+		return time.After(left)
 	}
 	g.setPatience(l, ordinary) // a follower that has heard nothing asks for votes at once when its timeout becomes shorter
 	return time.After(limit)   // and not the alarm, which the next leader's heartbeats would put off for ever

@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"hive/fsm"
-	"hive/internal/stack"
 )
 
 // status is what became of a proposal, as the leader knows. The numbers cross between nodes.
@@ -166,7 +165,6 @@ func (b *inbox) turn() {
 // record appends proposals to the log, and then those that have come meanwhile. A round costs syncs, messages and a transaction on
 // every node, whether it has one entry or many. So the next round begins when this one is applied, or when it is full.
 func (b *inbox) record(round []queued) {
-	stack.Reserve()
 	for len(round) > 0 {
 		futures := make([]raft.ApplyFuture, len(round))
 		for i, q := range round {

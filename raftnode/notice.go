@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"hive/fsm"
-	"hive/internal/stack"
 )
 
 // Followers are told of a commit at once. raft itself tells them with the next entries, or after its CommitTimeout, which on an
@@ -87,7 +86,6 @@ func (g *Group) tellLast(l *live, node fsm.NodeID) {
 
 // tell sends node notices until it has been told of the last entry that is applied here.
 func (g *Group) tell(l *live, node fsm.NodeID, term uint64) {
-	stack.Reserve()
 	for ok := true; ok; {
 		last := g.applier.last.Load()
 		if ok = l.notify(g.cfg.Node, node, term, last) == taken; ok {

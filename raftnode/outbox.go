@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"hive/fsm"
-	"hive/internal/stack"
 )
 
 const (
@@ -65,7 +64,6 @@ func (b *outbox) run(l *live) {
 				break
 			}
 			requests.Go(func() {
-				stack.Reserve()
 				defer func() { <-slots }()
 				b.send(l.ctx, to, items)
 			})

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"hive/fsm"
-	"hive/internal/stack"
 )
 
 // readPoint is an index that the local state must have reached to be read strongly, and the term of the
@@ -193,7 +192,6 @@ func (g *Group) askVoters(ctx context.Context, l *live, term uint64) error {
 			continue
 		}
 		l.wg.Go(func() {
-			stack.Reserve()
 			defer l.beats.release(node)
 			answers <- l.beat(g.cfg.Node, node, term)
 		})

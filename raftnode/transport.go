@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"hive/fsm"
-	"hive/internal/tick"
 )
 
 // streams gives raft's network transport its connections: those that the cluster port has accepted for
@@ -123,7 +122,6 @@ type transport struct {
 	marks    *marks
 	lags     *lags
 	hearing  *hearing
-	silence  *tick.Alarm // each heartbeat puts it off
 	settled  <-chan struct{}
 	tasks    *sync.WaitGroup
 	received chan raft.RPC
@@ -138,7 +136,7 @@ func newTransport(s *streams, g *Group, l *live) *transport {
 			Stream: s, MaxPool: maxPool, Timeout: s.cfg.Timing.RPC, Logger: newHclog(s.cfg.Log),
 			MsgpackUseNewTimeFormat: true,
 		}),
-		terms: &g.store.terms, disk: g.disk, marks: g.marks, lags: &l.lags, hearing: &l.hearing, silence: tick.NewAlarm(), settled: l.settled,
+		terms: &g.store.terms, disk: g.disk, marks: g.marks, lags: &l.lags, hearing: &l.hearing, settled: l.settled,
 		tasks: &l.wg, received: make(chan raft.RPC),
 	}
 }
@@ -185,7 +183,6 @@ func (t *transport) hear(from fsm.NodeID, term uint64) heard {
 	select {
 	case a := <-answer:
 		if resp, ok := a.Response.(*raft.AppendEntriesResponse); ok && a.Error == nil {
-			t.silence.PutOff(t.silent())
 			return heard{outcomeTaken, *resp, t.raft.CommitIndex()}
 		}
 	default: // raft is being shut down
@@ -212,7 +209,7 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 
 // Close ends what is on its way.
 func (t *transport) Close() error {
-	t.ending.Do(func() { close(t.closed); t.silence.Close() })
+	t.ending.Do(func() { close(t.closed) })
 	if t.heart != nil {
 		t.heart.leave(t)
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/stack"
 )
 
 // A small shard costs less than the request and the sync that it needs. So each node has one batch of them under way from this
@@ -60,13 +59,11 @@ func (s *Store) post(node fsm.NodeID, p parcel) {
 
 // deliver sends a record by itself.
 func (s *Store) deliver(node fsm.NodeID, p parcel) {
-	stack.Reserve()
 	p.done(s.put(p.ctx, node, p.Put))
 }
 
 // carry sends batches until no parcel waits.
 func (s *Store) carry(node fsm.NodeID, c *courier) {
-	stack.Reserve()
 	for {
 		switch batch := c.next(); len(batch) {
 		case 0:

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/stack"
 )
 
 // origin is a source of a shard: a node that has it.
@@ -77,7 +76,6 @@ func (f *feed) block(stripe int64) (piece, bool) {
 
 // feed reads the blocks of a shard. It sends an event for each block, and one for the end or an error.
 func (s *Store) feed(ctx context.Context, f *feed) {
-	stack.Reserve()
 	defer f.cancel()
 	err := s.feedPieces(ctx, f)
 	if err == nil {

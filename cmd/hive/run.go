@@ -7,12 +7,10 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"hive/internal/quiet"
 	"hive/node"
 )
 
@@ -175,17 +173,7 @@ func runOnce(c *cli.Context, o node.Options, log logOptions) (err error) {
 	}
 	o.SystemClock = systemClock(o.Dir)
 	o.Ready = func() { o.Log.Info("ready", "pid", os.Getpid()) }
-	ctx, end := context.WithCancel(c.Context)
-	var dozing sync.WaitGroup
-	dozing.Go(func() { quiet.Doze(ctx) })
-	dozing.Go(func() {
-		if err := quiet.UseHugePages(ctx); err != nil {
-			o.Log.Warn("the node goes on with small pages of memory", "err", err)
-		}
-	})
 	err = node.Run(c.Context, o)
-	end()
-	dozing.Wait()
 	if errors.Is(err, context.Canceled) && c.Context.Err() != nil {
 		return nil
 	}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"hive/internal/stack"
 )
 
 // ErrHangs means that the disk does not respond: no operation on it has finished for a while.
@@ -94,7 +92,6 @@ func (w *Watch) Do(ctx context.Context, change bool, fn func() error) error {
 func (w *Watch) Wait(ctx context.Context, change bool, fn func() error) error {
 	done := make(chan error, 1)
 	go func() {
-		stack.Reserve()
 		done <- fn()
 	}()
 	timer := time.NewTimer(w.limit)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/quiet"
 )
 
 const (
@@ -96,7 +95,7 @@ func (p *Port) dial(ctx context.Context, node fsm.NodeID, protos ...string) (net
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", node, err)
 	}
-	under := &wholeRecords{Conn: quiet.New(raw)}
+	under := &wholeRecords{Conn: raw}
 	conn := tls.Client(under, p.clientTLS(node, protos))
 	err = conn.HandshakeContext(ctx)
 	if err == nil && hasOwnRecords(conn.ConnectionState().NegotiatedProtocol) {

@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/quiet"
 )
 
 // ProtoHTTP is the ALPN of the internal HTTP API.
@@ -193,7 +192,7 @@ func (p *Port) accept(ctx context.Context, answerCalls func(*Conn)) {
 
 // greet shakes hands and passes the connection on to whom it asked for.
 func (p *Port) greet(ctx context.Context, raw net.Conn, answerCalls func(*Conn)) error {
-	under := &wholeRecords{Conn: quiet.New(raw)}
+	under := &wholeRecords{Conn: raw}
 	conn := tls.Server(under, p.serverTLS())
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
