@@ -47,7 +47,7 @@ console:
 
 # The man pages and completions come from the program's commands. This machine runs it, whatever machine the release is for.
 manual:
-	@GOOS= GOARCH= go run $(FLAGS) -tags=manual ./cmd/hive manual '$(SHARE)'
+	@GOOS= GOARCH= go run $(FLAGS) ./cmd/hive manual '$(SHARE)'
 
 demo:
 	@test/scripts/install.sh demo

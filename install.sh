@@ -4,12 +4,12 @@ set -eu
 
 usage() {
   cat <<'END'
-usage: install.sh [--from DIR|URL]                       the package for this machine: .deb or .rpm
-       install.sh [--tree DIR] [--prefix DIR] [--destdir DIR]   the files of an unpacked archive
+usage: install.sh [--from DIR|URL]                                install the .deb or .rpm package
+       install.sh [--tree DIR] [--prefix DIR] [--destdir DIR]   install from an unpacked archive
        install.sh --uninstall [--purge] [--prefix DIR] [--destdir DIR]
 
-The first form takes the package from the directory of this script, or from the directory or the base URL that you name.
-SHA256SUMS has to be beside it. The second form is used in an unpacked archive, and by `make install`; the prefix is
+The first form takes the package from the directory of this script, or from the directory or base URL in --from.
+SHA256SUMS must be next to it. The second form is used in an unpacked archive, and by `make install`; the default prefix is
 /usr/local. Uninstalling stops the daemon and leaves the node's data in /var/lib/hive, unless you add --purge.
 END
 }
@@ -25,7 +25,7 @@ state=/var/lib/hive
 while [ $# -gt 0 ]; do
   case $1 in
     --from | --tree | --prefix | --destdir)
-      [ $# -gt 1 ] || fail "$1 needs a value: see --help"
+      [ $# -gt 1 ] || fail "$1 requires a value: see --help"
       case $1 in
         --from) from=$2 ;;
         --tree) tree=$2 ;;
@@ -41,8 +41,8 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-case $prefix in /*) ;; *) fail "--prefix $prefix: give an absolute path" ;; esac
-[ -z "$purge" ] || [ -n "$uninstall" ] || fail "--purge goes with --uninstall"
+case $prefix in /*) ;; *) fail "invalid --prefix $prefix: expected an absolute path" ;; esac
+[ -z "$purge" ] || [ -n "$uninstall" ] || fail "--purge requires --uninstall"
 if [ -z "$tree$from" ] && [ -x "$here/bin/hive" ] && [ -e "$here/lib/systemd/system/hive.service" ]; then tree=$here; fi
 
 # systemd tells whether it runs here and may be told of the installation.
@@ -50,19 +50,19 @@ systemd() { [ -z "$destdir" ] && [ -d /run/systemd/system ]; }
 
 next() {
   echo
-  echo "Hive is installed. What this machine can do, and what it lacks:"
+  echo "Hive is installed. Check that this host meets the requirements:"
   echo "  hive doctor"
-  echo "Make it the first node of a cluster, or a node of one that is there:"
+  echo "Create a cluster, or join an existing one:"
   echo "  hive setup"
 }
 
-# as_root ARGS...: goes on as root when this user may not write below the prefix. So a build needs no root.
+# as_root ARGS...: re-runs the script with sudo if the prefix is not writable, so that building needs no root.
 as_root() {
   parent=$destdir$prefix
   while [ ! -e "$parent" ]; do parent=$(dirname "$parent"); done
   if [ -w "$parent" ] || [ "$(id -u)" -eq 0 ]; then return; fi
-  command -v sudo >/dev/null || fail "$parent can be changed by root only: run it as root"
-  echo "$parent can be changed by root only: going on with sudo"
+  command -v sudo >/dev/null || fail "$parent is not writable: run this script as root"
+  echo "$parent is not writable: continuing with sudo"
   exec sudo "$here/install.sh" "$@" --prefix "$prefix" --destdir "$destdir"
 }
 
@@ -70,7 +70,7 @@ as_root() {
 
 install_tree() {
   root=$destdir$prefix
-  echo "Installing Hive below $root"
+  echo "Installing Hive in $root"
   (cd "$tree" && find bin lib share -type f) | while IFS= read -r file; do
     mode=644
     case $file in bin/*) mode=755 ;; esac
@@ -90,8 +90,8 @@ install_tree() {
 
 uninstall_tree() {
   root=$destdir$prefix
-  [ -e "$root/bin/hive" ] || fail "there is no Hive below $root: name its --prefix"
-  echo "Removing Hive from below $root"
+  [ -e "$root/bin/hive" ] || fail "Hive is not installed in $root: specify its --prefix"
+  echo "Removing Hive from $root"
   rm -f "$root/bin/hive" "$root/lib/systemd/system/hive.service" "$root/lib/systemd/system/hive-guests.service" "$root/share/doc/hive/copyright" \
     "$root/share/man/man1/hive.1" "$root"/share/man/man1/hive-*.1 \
     "$root/share/bash-completion/completions/hive" "$root/share/zsh/site-functions/_hive" "$root/share/fish/vendor_completions.d/hive.fish"
@@ -120,28 +120,28 @@ get() {
       elif command -v wget >/dev/null; then
         wget -q -O "$work/$1" "${from%/}/$1"
       else
-        fail "a download needs curl or wget"
-      fi || fail "${from%/}/$1 cannot be downloaded"
+        fail "downloading requires curl or wget"
+      fi || fail "cannot download ${from%/}/$1"
       ;;
-    *) cp "$from/$1" "$work/$1" || fail "$from has no $1: name the directory or the URL of a release with --from" ;;
+    *) cp "$from/$1" "$work/$1" || fail "$1 not found in $from: specify the directory or URL of a release with --from" ;;
   esac
 }
 
 install_package() {
-  [ "$(id -u)" -eq 0 ] || fail "run it as root: sudo $0"
+  [ "$(id -u)" -eq 0 ] || fail "root is required: run sudo $0"
   from=${from:-$here} kind=$(family)
   case $(uname -m) in
     x86_64) names='_amd64\.deb|\.x86_64\.rpm' ;;
     aarch64 | arm64) names='_arm64\.deb|\.aarch64\.rpm' ;;
-    *) fail "there is no package for $(uname -m)" ;;
+    *) fail "no package is available for $(uname -m)" ;;
   esac
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   get SHA256SUMS
   name=$(sed -n 's/^[0-9a-f]\{64\}  //p' "$work/SHA256SUMS" | grep -E "^hive[-_][^/]*($names)\$" | grep "\.$kind\$" || true)
-  [ "$(printf '%s\n' "$name" | grep -c .)" -eq 1 ] || fail "SHA256SUMS in $from does not name one .$kind for $(uname -m)"
+  [ "$(printf '%s\n' "$name" | grep -c .)" -eq 1 ] || fail "SHA256SUMS in $from does not list exactly one .$kind for $(uname -m)"
   get "$name"
-  (cd "$work" && grep "  $name\$" SHA256SUMS | sha256sum -c --quiet -) || fail "$name is damaged: its checksum is not the one in SHA256SUMS"
+  (cd "$work" && grep "  $name\$" SHA256SUMS | sha256sum -c --quiet -) || fail "$name is corrupt: its checksum does not match SHA256SUMS"
   echo "Installing $name from $from"
   chmod 755 "$work" # apt reads it as another user
   if [ "$kind" = deb ]; then
@@ -169,7 +169,7 @@ uninstall_package() {
 
 uninstall() {
   if [ -n "$purge" ] && [ -z "$destdir" ] && pgrep -f "qemu.*$state/" >/dev/null 2>&1; then
-    fail "instances run on this machine, and --purge would take their disks: stop them first (\`hive instance list\` shows them)"
+    fail "instances are running on this host, and --purge would delete their disks: stop them first (\`hive instance list\` shows them)"
   fi
   if systemd && [ -n "$(systemctl list-unit-files --no-legend hive.service)" ]; then
     systemctl disable --now hive
@@ -178,7 +178,7 @@ uninstall() {
   if [ -n "$destdir" ] || ! uninstall_package; then uninstall_tree; fi
   if [ ! -e "$destdir$state" ]; then return; fi
   if [ -z "$purge" ]; then
-    echo "The node's data stays in $destdir$state."
+    echo "The node's data remains in $destdir$state."
     return
   fi
   echo "Removing the node's data in $destdir$state"

@@ -188,7 +188,7 @@ func TestALockoutNeedsTheBypassAndAnOperatorRepairsIt(t *testing.T) {
 		err = r.cluster.Nodes[0].Admin.Do(ctx, "POST", "/v1/kms/reset-policy", admin.KeyPolicyReset{Key: key}, &out)
 		return out, err
 	}
-	if _, err := reset("alias/none"); err == nil || !strings.Contains(err.Error(), "there is no KMS key") {
+	if _, err := reset("alias/none"); err == nil || !strings.Contains(err.Error(), "not found: specify a key ID") {
 		t.Errorf("an unknown key: %v", err)
 	}
 	if got, err := reset(*r.key); err != nil || got.Previous != *lock.Policy || got.Account != r.account {

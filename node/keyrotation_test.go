@@ -169,7 +169,7 @@ func TestANewCAReplacesAllCertificatesAndTheOldOneOpensNothing(t *testing.T) {
 	_, err := node.Join(t.Context(), node.JoinOptions{
 		Dir: filepath.Join(t.TempDir(), "late"), Name: "late", Region: testcluster.Region, Zone: testcluster.Zone, Host: first.IP, Token: c.Init.Token, Bind: "127.0.0.1",
 	})
-	if err == nil || !strings.Contains(err.Error(), "make a new token") {
+	if err == nil || !strings.Contains(err.Error(), "create a new token") {
 		t.Errorf("a token of the old CA: %v", err)
 	}
 	for _, n := range c.Nodes { // the files suffice for a start

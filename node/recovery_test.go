@@ -65,7 +65,7 @@ func TestASurvivorGoesOnAndTheOthersComeBack(t *testing.T) {
 		return err
 	})
 
-	if problems := awaitProblem(t, last, "hive unreadable", true); strings.Contains(problems, "a shard less") {
+	if problems := awaitProblem(t, last, "hive unreadable", true); strings.Contains(problems, "are degraded") {
 		t.Errorf("about lost objects: %s", problems)
 	}
 

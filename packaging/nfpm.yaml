@@ -8,8 +8,8 @@ section: admin
 priority: optional
 maintainer: The Hive authors <hive@localhost>
 description: |
-  AWS-compatible region on your own machines
-  S3, EC2, EBS, VPC, IAM and more for the ordinary aws CLI, SDKs and Terraform, by one program.
+  AWS-compatible private cloud on your own hosts
+  S3, EC2, EBS, VPC, IAM and more in a single binary, for the standard aws CLI, SDKs and Terraform.
 license: Apache-2.0
 mtime: "@DATE@"
 

@@ -66,7 +66,7 @@ for arch in "${archs[@]}"; do
         sed "s|\"timestamp\": \"[^\"]*\"|\"timestamp\": \"$date\"|" "$work/sbom" >"$out/hive-$version-linux-$arch.cdx.json"
         ;;
       source) ;; # once for all architectures, below
-      *) echo "release.sh: no such kind: $kind" >&2; exit 2 ;;
+      *) echo "release.sh: unknown package format: $kind" >&2; exit 2 ;;
     esac
   done
 done

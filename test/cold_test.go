@@ -44,14 +44,14 @@ func TestALifecycleRuleMovesObjectsToAWiderProfile(t *testing.T) {
 		})
 	}
 	takes(1.66, 1.69)
-	if out := mustHive(t, "placement", "status", "--hive-dir", first); !strings.Contains(out, "The nodes allow RS(6,2)") {
+	if out := mustHive(t, "placement", "status", "--hive-dir", first); !strings.Contains(out, "There are enough nodes for RS(6,2)") {
 		t.Errorf("cold places are not offered:\n%s", out)
 	}
 	mustHive(t, "placement", "cold", "--yes", "--hive-dir", first)
 	out, err := hive(t, "placement", "cold", "--yes", "--hive-dir", first)
 	refused(t, out, err, "already")
 	out, err = hive(t, "placement", "apply", "--without", "node8", "--yes", "--hive-dir", first)
-	refused(t, out, err, "needs 8 nodes")
+	refused(t, out, err, "requires 8 nodes")
 
 	_, err = client.PutBucketLifecycleConfiguration(soon(t), &s3.PutBucketLifecycleConfigurationInput{
 		Bucket: aws.String("archive"), LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{{

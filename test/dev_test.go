@@ -32,10 +32,10 @@ func TestTheDemo(t *testing.T) {
 	t.Parallel()
 	dir := shortDir(t)
 	env := []string{"HIVE=" + program(t), "HIVE_DEV_DIR=" + dir + "/dev", "HOME=" + dir}
-	wanted := []string{"the same bytes", "killed node3", "shards still owed: 0", "arn:aws:iam::", "=== again", "Done. The cluster keeps running.", "removed " + dir}
+	wanted := []string{"identical (", "killed node3", "pending shards: 0", "arn:aws:iam::", "=== again", "Done. The cluster keeps running.", "removed " + dir}
 	if os.Geteuid() == 0 {
 		env = append(env, "HIVE_GUEST_IMAGE="+guest.Tiny(t))
-		wanted = append(wanted, "user-data was here", " 0 failures", "hello, volume", "hello, world, from ip-", "hello, guest, from", "processes of guests: 0")
+		wanted = append(wanted, "user-data was here", " 0 failures", "hello, volume", "hello, world, from ip-", "hello, guest, from", "QEMU processes: 0")
 	} else {
 		wanted = append(wanted, "NOT SHOWN: instances")
 	}

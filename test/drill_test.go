@@ -76,7 +76,7 @@ func TestThreeOfFiveNodesAreDestroyedUnderLoad(t *testing.T) {
 		_, err := client.DeleteObject(soon(t), &s3.DeleteObjectInput{Bucket: &l.bucket, Key: &name})
 		must(t, err)
 	}
-	if out := mustHive(t, "unreadable", "--hive-dir", dir); !strings.Contains(out, "Everything can be read") {
+	if out := mustHive(t, "unreadable", "--hive-dir", dir); !strings.Contains(out, "All data is readable") {
 		t.Errorf("after the lost objects were deleted:\n%s", out)
 	}
 }

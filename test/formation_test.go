@@ -247,10 +247,10 @@ func (g *ground) refusals(token string) {
 		args  []string
 		words []string
 	}{
-		{g.join(2, broken), []string{"token", "copy it whole"}},
-		{g.join(2, foreign.Token), []string{"not of the token's cluster"}},
+		{g.join(2, broken), []string{"token", "copy the complete token"}},
+		{g.join(2, foreign.Token), []string{"CA does not match the join token"}},
 		{append(g.join(2, token), "--region", "eu-west-1", "--az", "eu-west-1a"), []string{"region", rig.Region}},
-		{append(g.join(2, token), "--node", "node1"), []string{"name", "taken"}},
+		{append(g.join(2, token), "--node", "node1"), []string{"name", "already in use"}},
 		{append(g.join(2, token), "--cap", "s3,nonsense"), []string{"nonsense"}},
 	}
 	for _, try := range tries {

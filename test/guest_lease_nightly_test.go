@@ -166,7 +166,7 @@ func (l *leaseLab) daemonPaused(t *testing.T) {
 	must(t, l.host.Signal(syscall.SIGSTOP))
 	defer func() { must(t, l.host.Signal(syscall.SIGCONT)) }()
 	l.flows(t, time.Minute, l.packets)
-	statusSays(t, l.other(), "wait for the daemon of n-"+l.host.Name+": "+l.id)
+	statusSays(t, l.other(), "waiting for the daemon of n-"+l.host.Name+": "+l.id)
 }
 
 func (l *leaseLab) daemonKilled(t *testing.T) {
@@ -190,7 +190,7 @@ func (l *leaseLab) quorumLost(t *testing.T) {
 		}
 	}
 	l.flows(t, 40*time.Second, l.packets, l.disk)
-	statusSays(t, l.host, "Its guests keep running")
+	statusSays(t, l.host, "Its instances keep running")
 }
 
 func (l *leaseLab) noAutoRecovery(t *testing.T) {

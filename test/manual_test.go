@@ -159,7 +159,7 @@ func (r *reader) join(i int) {
 		"10.0.0.1", r.ips[0], "TOKEN", made[1], "node3", fmt.Sprint("node", i), "-2c", "-2"+string(rune('a'+(i-1)%3)), "/var/lib/hive", r.node(i)+" --bind "+r.ips[i-1])
 }
 
-var untilTime = regexp.MustCompile(`any moment from .* to ([-0-9]+ [0-9:]+)`)
+var untilTime = regexp.MustCompile(`any point from .* to ([-0-9]+ [0-9:]+)`)
 
 // saves saves a cluster of one node with an object, and begins another one at that moment in place of node4.
 func (r *reader) saves() {

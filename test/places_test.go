@@ -29,11 +29,11 @@ func TestEveryObjectSurvivesTheNextLossOnceARemovedNodeIsReplaced(t *testing.T) 
 	l.progress(t, 60)
 	first := c.Nodes[0].Dir
 	mustHive(t, "node", "remove", gone.Name, "--force", "--yes", "--hive-dir", first)
-	if out := mustHive(t, "status", "--hive-dir", first); !strings.Contains(out, "places for objects are vacant") {
+	if out := mustHive(t, "status", "--hive-dir", first); !strings.Contains(out, "shard slots are vacant") {
 		t.Errorf("the status does not tell of vacant places:\n%s", out)
 	}
 	out, err := hive(t, "node", "remove", c.Nodes[1].Name, "--force", "--yes", "--hive-dir", first)
-	if err == nil || !strings.Contains(out, "are lost") {
+	if err == nil || !strings.Contains(out, "would lose the objects") {
 		t.Errorf("removing another node, without which objects are lost: %v\n%s", err, out)
 	}
 	l.progress(t, 60)
@@ -115,7 +115,7 @@ func TestOneNodeBecomesThreeAndFive(t *testing.T) {
 	l.start(t, 4)
 	l.progress(t, 60)
 	first := c.Nodes[0].Dir
-	if out, err := hive(t, "placement", "grow", "--yes", "--hive-dir", first); err == nil || !strings.Contains(out, "join others first") {
+	if out, err := hive(t, "placement", "grow", "--yes", "--hive-dir", first); err == nil || !strings.Contains(out, "join more nodes first") {
 		t.Errorf("a single node: %v\n%s", err, out)
 	}
 	for _, size := range []int{3, 5} {

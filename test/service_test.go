@@ -61,7 +61,7 @@ func TestThePackageRunsANodeUnderSystemd(t *testing.T) {
 	sh(t, dir, "cmp file back")
 
 	last := machines[2]
-	if out := last.run("/root/release/install.sh --uninstall; ls /var/lib/hive/node.json"); !strings.Contains(out, "data stays in /var/lib/hive") {
+	if out := last.run("/root/release/install.sh --uninstall; ls /var/lib/hive/node.json"); !strings.Contains(out, "data remains in /var/lib/hive") {
 		t.Errorf("uninstalling does not tell of the data: %s", out)
 	}
 	last.run("/root/release/install.sh >/dev/null; systemctl enable --now hive")

@@ -18,7 +18,7 @@ import (
 
 func accountCommand() *cli.Command {
 	return &cli.Command{
-		Name: "account", Category: categoryChange, Usage: "the AWS accounts of this region: tenants that see nothing of each other",
+		Name: "account", Category: categoryAccess, Usage: "manage the region's AWS accounts (isolated tenants)",
 		Subcommands: []*cli.Command{
 			accountCreateCommand(), accountListCommand(), accountShowCommand(), accountSuspendCommand(), accountResumeCommand(),
 			accountDeleteCommand(), accountQuotaCommand(), accountRootKeyCommand(), accountDataKeyCommand(), accountOIDCKeysCommand(),
@@ -31,13 +31,14 @@ func accountPath(c *cli.Context) string { return "/v1/accounts/" + url.PathEscap
 func accountCreateCommand() *cli.Command {
 	var dir, id string
 	return &cli.Command{
-		Name: "create", Usage: "make an account with a root user", ArgsUsage: "NAME",
-		Description: `The root user's access key is shown this once; the cluster keeps it sealed.
+		Name: "create", Usage: "create an account with a root user", ArgsUsage: "NAME",
+		Description: `The root user's access key is shown only once. The cluster stores it encrypted.
 
 Examples:
   hive account create research
   hive account create research --id 123456789012`,
-		Flags: []cli.Flag{dirFlag(&dir), &cli.StringFlag{Name: "id", Usage: "`DIGITS` of the account's id, 12 of them (default: drawn)", Destination: &id}},
+		Flags: []cli.Flag{dirFlag(&dir),
+			&cli.StringFlag{Name: "id", Usage: "12-digit account `ID` (default: random)", Destination: &id}},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err
@@ -53,7 +54,7 @@ Examples:
 
 func showRootKey(c *cli.Context, key admin.RootKey) error {
 	return outputOf(c).answer(key, func(w io.Writer) {
-		fmt.Fprintf(w, "Account %s (%s). Its root user's key, shown this once:\n", key.AccountID, orDash(key.Name))
+		fmt.Fprintf(w, "Account %s (%s). Root access key, shown only once:\n", key.AccountID, orDash(key.Name))
 		fmt.Fprintf(w, "  export AWS_ACCESS_KEY_ID=%s\n  export AWS_SECRET_ACCESS_KEY=%s\n", key.AccessKey, key.Secret)
 		if key.Region != "" { // a daemon of an older version does not send it
 			fmt.Fprintf(w, "  export AWS_REGION=%[1]s\n  export AWS_DEFAULT_REGION=%[1]s\n", key.Region)
@@ -65,7 +66,7 @@ func showRootKey(c *cli.Context, key admin.RootKey) error {
 func accountListCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "list", Usage: "list the accounts",
+		Name: "list", Usage: "list accounts",
 		Description: `Examples:
   hive account list
   hive account list --output json`,
@@ -79,7 +80,7 @@ func accountListCommand() *cli.Command {
 				return err
 			}
 			return outputOf(c).answer(list, func(w io.Writer) {
-				row(w, "ACCOUNT", "NAME", "STATE", "CREATED", "HAS")
+				row(w, "ACCOUNT", "NAME", "STATE", "CREATED", "RESOURCES")
 				for _, a := range list {
 					row(w, a.ID, orDash(a.Name), a.State, a.Created.Format(time.RFC3339), orDash(strings.Join(a.Resources, ", ")))
 				}
@@ -91,8 +92,8 @@ func accountListCommand() *cli.Command {
 func accountShowCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "show", Usage: "show one account", ArgsUsage: "ACCOUNT",
-		Description: `ACCOUNT is an id or a name.
+		Name: "show", Usage: "show the details of an account", ArgsUsage: "ACCOUNT",
+		Description: `ACCOUNT is an account ID or name.
 
 Examples:
   hive account show research`,
@@ -117,23 +118,23 @@ func showAccount(c *cli.Context, a admin.Account) error {
 		row(w, "state", a.State)
 		row(w, "created", a.Created.Format(time.RFC3339))
 		row(w, "root keys", orDash(strings.Join(a.RootKeys, ", ")))
-		row(w, "has", orDash(strings.Join(a.Resources, ", ")))
+		row(w, "resources", orDash(strings.Join(a.Resources, ", ")))
 	})
 }
 
 func accountSuspendCommand() *cli.Command {
-	return accountStateCommand("suspend", "let nobody act for an account; what it runs goes on", true)
+	return accountStateCommand("suspend", "block all access to an account; its instances keep running", true)
 }
 
 func accountResumeCommand() *cli.Command {
-	return accountStateCommand("resume", "let a suspended account act again", false)
+	return accountStateCommand("resume", "restore access to a suspended account", false)
 }
 
 func accountStateCommand(name, usage string, suspended bool) *cli.Command {
 	var dir string
 	return &cli.Command{
 		Name: name, Usage: usage, ArgsUsage: "ACCOUNT",
-		Description: `Every key and every session of the account is refused while it is suspended.
+		Description: `All access keys and sessions of an account are rejected while it is suspended.
 
 Examples:
   hive account ` + name + ` research`,
@@ -156,15 +157,15 @@ func accountDeleteCommand() *cli.Command {
 	var force, yes bool
 	return &cli.Command{
 		Name: "delete", Usage: "delete an account", ArgsUsage: "ACCOUNT",
-		Description: `It is refused while the account has resources. With --force they are deleted first: instances with their
-volumes, images, snapshots, key pairs, buckets with their objects, users, roles and policies.
+		Description: `The command fails if the account has resources. --force deletes them first: instances and their
+volumes, images, snapshots, key pairs, buckets and their objects, users, roles and policies.
 
 Examples:
   hive account delete research
   hive account delete research --force`,
 		Flags: []cli.Flag{
 			dirFlag(&dir), yesFlag(&yes),
-			&cli.BoolFlag{Name: "force", Usage: "delete all that it has too", Destination: &force},
+			&cli.BoolFlag{Name: "force", Usage: "also delete all of the account's resources", Destination: &force},
 		},
 		Action: func(c *cli.Context) error { return runAccountDelete(c, dir, force, yes) },
 	}
@@ -186,7 +187,8 @@ func runAccountDelete(c *cli.Context, dir string, force, yes bool) error {
 	path := accountPath(c)
 	if force {
 		path += "?force=true"
-		out.say("account %s (%s) is deleted with all that it has: %s", a.ID, orDash(a.Name), orDash(strings.Join(a.Resources, ", ")))
+		out.say("account %s (%s) will be deleted with all its resources: %s",
+			a.ID, orDash(a.Name), orDash(strings.Join(a.Resources, ", ")))
 		if err := confirm(c, yes); err != nil {
 			return err
 		}
@@ -207,14 +209,15 @@ func runAccountDelete(c *cli.Context, dir string, force, yes bool) error {
 		Deleted fsm.AccountID `json:"deleted"`
 		Steps   []string      `json:"steps"`
 	}{a.ID, steps}
-	return out.answer(answer, func(w io.Writer) { fmt.Fprintf(w, "account %s is deleted\n", a.ID) })
+	return out.answer(answer, func(w io.Writer) { fmt.Fprintf(w, "deleted account %s\n", a.ID) })
 }
 
 func accountQuotaCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "quota", Usage: "show what an account may have, or set it", ArgsUsage: "ACCOUNT [NAME=LIMIT …]",
-		Description: `LIMIT is a number, or "default". A limit below what is used keeps what there is and lets nothing more be made.
+		Name: "quota", Usage: "show or set an account's quotas", ArgsUsage: "ACCOUNT [NAME=LIMIT …]",
+		Description: `LIMIT is a number or "default". A limit below the current usage keeps existing resources and
+prevents new ones.
 
 Examples:
   hive account quota research
@@ -222,7 +225,7 @@ Examples:
 		Flags: []cli.Flag{dirFlag(&dir)},
 		Action: func(c *cli.Context) error {
 			if c.NArg() < 1 {
-				return usagef("give an account; see `hive account list`")
+				return usagef("an account is required: see `hive account list`")
 			}
 			set, err := quotasOf(c.Args().Tail())
 			if err != nil {
@@ -263,7 +266,7 @@ func quotasOf(words []string) (map[string]int64, error) {
 			ok = false
 		}
 		if !ok || err != nil || name == "" {
-			return nil, usagef("%q: give NAME=LIMIT, such as vcpus=64 or vcpus=default", word)
+			return nil, usagef("invalid argument %q: expected NAME=LIMIT, such as vcpus=64 or vcpus=default", word)
 		}
 		out[name] = limit
 	}
@@ -273,8 +276,8 @@ func quotasOf(words []string) (map[string]int64, error) {
 func accountRootKeyCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "new-root-key", Usage: "give an account's root user another access key", ArgsUsage: "ACCOUNT",
-		Description: `For when the first one is lost. The key is shown this once.
+		Name: "new-root-key", Usage: "create an access key for an account's root user", ArgsUsage: "ACCOUNT",
+		Description: `Use this command if the root access key is lost. The new key is shown only once.
 
 Examples:
   hive account new-root-key research`,
@@ -296,8 +299,8 @@ func accountDataKeyCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
 		Name: "rotate-data-key", Usage: "encrypt an account's new volumes with a new key", ArgsUsage: "ACCOUNT",
-		Description: `Each encrypted volume has a key of its own, which the account's key seals. Volumes that exist keep their keys
-and stay readable.
+		Description: `Each encrypted volume has its own key, which is wrapped with the account's key. Existing volumes
+keep their keys and remain readable.
 
 Examples:
   hive account rotate-data-key research`,
@@ -320,9 +323,10 @@ Examples:
 func accountOIDCKeysCommand() *cli.Command {
 	var dir, provider, file string
 	return &cli.Command{
-		Name: "oidc-keys", Usage: "give the cluster the keys of an identity provider", ArgsUsage: "ACCOUNT",
-		Description: `AssumeRoleWithWebIdentity checks tokens with these keys; the provider itself is never asked for them. The
-file is the provider's JSON Web Key Set (its jwks_uri). Give it again when the provider rotates its keys.
+		Name: "oidc-keys", Usage: "import the signing keys of an OpenID Connect provider", ArgsUsage: "ACCOUNT",
+		Description: `AssumeRoleWithWebIdentity verifies tokens with these keys; Hive never fetches them from the
+provider. The file is the provider's JSON Web Key Set (see its jwks_uri). Import it again when
+the provider rotates its keys.
 
 Examples:
   hive account oidc-keys research --provider https://issuer.example --file jwks.json`,
@@ -343,7 +347,8 @@ Examples:
 			if err := ask(c, dir, "PUT", accountPath(c)+"/oidc-keys", admin.ProviderKeys{Provider: provider, JWKS: string(raw)}, &taken); err != nil {
 				return err
 			}
-			return outputOf(c).answer(taken, func(w io.Writer) { fmt.Fprintf(w, "%s of %s in force\n", words.Plural(taken.Keys, "key"), provider) })
+			return outputOf(c).answer(taken,
+				func(w io.Writer) { fmt.Fprintf(w, "imported %s for %s\n", words.Plural(taken.Keys, "key"), provider) })
 		},
 	}
 }

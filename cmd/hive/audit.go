@@ -13,7 +13,7 @@ import (
 
 func auditCommand() *cli.Command {
 	return &cli.Command{
-		Name: "audit", Category: categoryLook, Usage: "who has changed what, in every account",
+		Name: "audit", Category: categoryAccess, Usage: "inspect the audit trail of all accounts",
 		Subcommands: []*cli.Command{auditTailCommand()},
 	}
 }
@@ -27,9 +27,9 @@ type auditTailOptions struct {
 func auditTailCommand() *cli.Command {
 	var o auditTailOptions
 	return &cli.Command{
-		Name: "tail", Usage: "show calls that were to change something, and follow those to come",
-		Description: `Events are kept for 90 days, 50,000 of an account at most. With --output json each line is a CloudTrail record.
-In one account: aws cloudtrail lookup-events.
+		Name: "tail", Usage: "show and follow mutating API calls",
+		Description: `Events are retained for 90 days, up to 50,000 per account. With --output json, each line is a
+CloudTrail record. Within an account, use aws cloudtrail lookup-events.
 
 Examples:
   hive audit tail
@@ -37,9 +37,9 @@ Examples:
   hive audit tail --from 1200 --output json`,
 		Flags: []cli.Flag{
 			dirFlag(&o.dir),
-			&cli.StringFlag{Name: "account", Usage: "`ACCOUNT` by id or name (default: all)", Destination: &o.account},
-			&cli.Uint64Flag{Name: "from", Usage: "`INDEX` of the control group's log to begin at", Destination: &o.from},
-			&cli.BoolFlag{Name: "once", Usage: "end after the events that there are", Destination: &o.once},
+			&cli.StringFlag{Name: "account", Usage: "`ACCOUNT` ID or name (default: all)", Destination: &o.account},
+			&cli.Uint64Flag{Name: "from", Usage: "start at this `INDEX` of the control group's log", Destination: &o.from},
+			&cli.BoolFlag{Name: "once", Usage: "print the existing events and exit", Destination: &o.once},
 		},
 		Action: func(c *cli.Context) error { return runAuditTail(c, o) },
 	}
@@ -95,7 +95,7 @@ func showAudit(out output, line []byte) error {
 	if e.Code != "" {
 		result = e.Code
 	} else if e.More.Answer != "" {
-		result = "ok, but the answer is " + e.More.Answer
+		result = "ok, but the response was " + e.More.Answer
 	}
 	names := ""
 	for _, r := range e.Resources {

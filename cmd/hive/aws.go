@@ -14,18 +14,18 @@ import (
 
 func awsCommand() *cli.Command {
 	return &cli.Command{
-		Name: "aws", Category: categoryMachine, Usage: "run the installed aws CLI against a node",
+		Name: "aws", Category: categoryAccess, Usage: "run the installed aws CLI against a node",
 		ArgsUsage: "[--node NODE] [--dir DIR] [--hive-dir DIR] AWS-ARGUMENTS…",
-		Description: `Gives the aws CLI the endpoint, the region, the CA and, unless you have set your own, the root
-key. Everything after hive's own flags, which come first, goes to aws untouched.
+		Description: `Runs the aws CLI with the cluster's endpoint, region, CA certificate and root access key. Hive's
+own flags come first; all other arguments are passed to aws unchanged.
 
-  --node NODE      a node of the development cluster (default: the first that runs)
-  --dir DIR        the development cluster's directory (default: ~/.hive-dev, or HIVE_DEV_DIR)
-  --hive-dir DIR   a node's own directory instead of a development cluster
+  --node NODE      node of the development cluster (default: the first running node)
+  --dir DIR        directory of the development cluster (default: ~/.hive-dev, or HIVE_DEV_DIR)
+  --hive-dir DIR   data directory of a node, instead of a development cluster
 
-Without these the endpoint is AWS_ENDPOINT_URL if it is set, else the development cluster's, else
-that of the node in HIVE_DIR or ~/hive. Keys that you have set (AWS_ACCESS_KEY_ID and
-AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or --profile) are used instead of the root key.
+Without these flags, the endpoint is the first available of: AWS_ENDPOINT_URL, the development
+cluster, and the node in HIVE_DIR or ~/hive. Your own credentials (AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or --profile) take precedence over the root access key.
 
 Examples:
   hive aws s3 ls
@@ -51,7 +51,7 @@ func ownFlags(args []string) (o awsOptions, rest []string, err error) {
 		case joined:
 			args = args[1:]
 		case len(args) < 2:
-			return o, nil, usagef("%s needs a value: see `hive aws --help`", name)
+			return o, nil, usagef("%s requires a value: see `hive aws --help`", name)
 		default:
 			value, args = args[1], args[2:]
 		}
@@ -66,13 +66,13 @@ func runAWS(c *cli.Context) error {
 		return err
 	}
 	if len(args) == 0 {
-		return usagef("`hive aws` needs the aws CLI's arguments, such as `hive aws s3 ls`: see `hive aws --help`")
+		return usagef("`hive aws` requires aws CLI arguments, as in `hive aws s3 ls`: see `hive aws --help`")
 	}
 	if args[0] == "--help" || args[0] == "-h" {
 		return cli.ShowSubcommandHelp(c)
 	}
 	if o.dir != "" && (o.node != "" || o.devDir != "") {
-		return usagef("--hive-dir names a node's directory; --node and --dir a development cluster's: give one or the other")
+		return usagef("--hive-dir cannot be combined with --node or --dir, which select a development cluster")
 	}
 	path, err := exec.LookPath("aws")
 	if err != nil {
@@ -119,7 +119,8 @@ func (o awsOptions) target() (awsEnv, error) {
 	}
 	env, err := dirTarget(fromEnv("HIVE_DIR", "~/hive"))
 	if err != nil {
-		return env, fmt.Errorf("there is nothing to speak to: no development cluster (`hive dev start`), no AWS_ENDPOINT_URL, and: %w", err)
+		return env, fmt.Errorf("no endpoint found: no development cluster exists (`hive dev start`), "+
+			"AWS_ENDPOINT_URL is not set, and %w", err)
 	}
 	return env, nil
 }

@@ -53,7 +53,8 @@ func shellQuote(s string) string {
 func holdsNode(dir string) error {
 	_, err := node.Dir(dir).LoadConfig()
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%s holds no node (no node.json): make one with `hive init` or `hive join`, or name another directory with --hive-dir", dir)
+		return fmt.Errorf("%s contains no node (no node.json): create one with `hive init` or `hive join`, "+
+			"or specify another directory with --hive-dir", dir)
 	}
 	return err
 }
@@ -66,7 +67,8 @@ func nodeEnv(dir string) (awsEnv, error) {
 	}
 	e.accessKey, e.secretKey, err = readCredentials(filepath.Join(dir, "credentials"))
 	if errors.Is(err, os.ErrNotExist) {
-		return e, fmt.Errorf("%s holds no credentials: only the node that ran `hive init` has the root key; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", dir)
+		return e, fmt.Errorf("no credentials found in %s: only the node that ran `hive init` has the root access key; "+
+			"set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", dir)
 	}
 	return e, err
 }
@@ -105,7 +107,7 @@ func readCredentials(path string) (accessKey, secretKey string, err error) {
 		return "", "", err
 	}
 	if accessKey == "" || secretKey == "" {
-		return "", "", fmt.Errorf("%s is damaged: it names no aws_access_key_id and aws_secret_access_key", path)
+		return "", "", fmt.Errorf("%s is invalid: aws_access_key_id or aws_secret_access_key is missing", path)
 	}
 	return accessKey, secretKey, nil
 }

@@ -15,7 +15,7 @@ import (
 
 func backupCommand() *cli.Command {
 	return &cli.Command{
-		Name: "backup", Category: categoryChange, Usage: "save the cluster, and begin a new one from what was saved",
+		Name: "backup", Category: categoryCluster, Usage: "back up and restore the cluster",
 		Subcommands: []*cli.Command{
 			backupKeyCommand(), backupScheduleCommand(), backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupFillCommand(),
 			backupPromoteCommand(),
@@ -27,18 +27,20 @@ func backupCreateCommand() *cli.Command {
 	var to placeFlags
 	var data, log, takeOver bool
 	return &cli.Command{
-		Name: "create", Usage: "save the state of the cluster now",
-		Description: `The backup has accounts, users, policies, keys, buckets, the index of objects, volumes' maps and all other records, as
-they were at one moment. The node of --hive-dir writes it. Without --to, it goes where the schedule says.
+		Name: "create", Usage: "back up the cluster now",
+		Description: `A backup is a point-in-time copy of all metadata: accounts, users, policies, keys, buckets, the
+object index, volume maps and other records. The node in --hive-dir writes it, by default to the
+schedule's location.
 
-With a schedule, what has changed since the last backup is saved each minute. --log saves it now, for example before a risky change.
+With a schedule, changes since the last backup are saved every minute. --log saves them
+immediately, for example before a risky change.
 
 Examples:
   hive backup create
   hive backup create --log
   hive backup create --to /mnt/backups --data`,
 		Flags: append(to.flags("to"), dirFlag(&to.dir), dataFlag(&data), takeOverFlag(&takeOver),
-			&cli.BoolFlag{Name: "log", Usage: "only save what has changed since the last backup", Destination: &log}),
+			&cli.BoolFlag{Name: "log", Usage: "save only the changes since the last backup", Destination: &log}),
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
 				return err
@@ -69,16 +71,16 @@ Examples:
 			}
 			bar.close()
 			return out.answer(made, func(w io.Writer) {
-				fmt.Fprintf(w, "%s: %s. Changes waited for %.0f ms meanwhile.\n", made.Name, words.Size(made.Size), made.Held)
+				fmt.Fprintf(w, "%s: %s. Writes were paused for %.0f ms.\n", made.Name, words.Size(made.Size), made.Held)
 				if made.Blobs > 0 {
-					fmt.Fprintf(w, "It names %s of objects and volumes.\n", words.Plural(made.Blobs, "blob"))
+					fmt.Fprintf(w, "The backup references %s of object and volume data.\n", words.Plural(made.Blobs, "blob"))
 				}
 				if made.Missing > 0 {
-					fmt.Fprintf(w, "It lacks %s, lost or deleted meanwhile: `hive unreadable` names what is lost.\n",
+					fmt.Fprintf(w, "The backup is missing %s, lost or deleted while it ran: `hive unreadable` lists lost data.\n",
 						words.Plural(made.Missing, "blob"))
 				}
 				for _, v := range made.Late {
-					fmt.Fprintf(w, "%s is saved as it was at an earlier checkpoint: %s.\n", v.Volume, v.Cause)
+					fmt.Fprintf(w, "%s was backed up from an earlier checkpoint: %s.\n", v.Volume, v.Cause)
 				}
 			})
 		},
@@ -92,14 +94,14 @@ type savedLog struct {
 
 func saveLog(c *cli.Context, to placeFlags, data bool) error {
 	if to.text != "" || data {
-		return usagef("--log saves as the schedule says: leave --to and --data out")
+		return usagef("--log uses the schedule's settings: omit --to and --data")
 	}
 	now := savedLog{time.Now().UTC()}
 	if err := ask(c, to.dir, "POST", "/v1/backup/log", nil, nil); err != nil {
 		return err
 	}
 	return outputOf(c).answer(now, func(w io.Writer) {
-		fmt.Fprintf(w, "All changes until %s are saved.\n", now.Until.Local().Format(time.DateTime))
+		fmt.Fprintf(w, "All changes up to %s are saved.\n", now.Until.Local().Format(time.DateTime))
 	})
 }
 
@@ -116,7 +118,7 @@ type listedBackup struct {
 func backupListCommand() *cli.Command {
 	var from placeFlags
 	return &cli.Command{
-		Name: "list", Usage: "list the backups at a place, oldest first",
+		Name: "list", Usage: "list the backups in a location, oldest first",
 		Description: `Examples:
   hive backup list
   hive backup list --from /mnt/backups --output json`,
@@ -142,17 +144,17 @@ func backupListCommand() *cli.Command {
 				out = append(out, listOne(b, ranges))
 			}
 			return outputOf(c).answer(out, func(w io.Writer) {
-				row(w, "NAME", "OF", "SIZE", "VERSION", "")
+				row(w, "NAME", "CREATED", "SIZE", "VERSION", "")
 				for _, b := range out {
 					note := b.Trouble
 					if !b.Complete && note == "" {
-						note = "is being written, or was interrupted"
+						note = "in progress or interrupted"
 					}
 					row(w, b.Name, b.Created.Local().Format(time.DateTime), words.Size(b.Size), orDash(b.Version), note)
 				}
 				for _, r := range backup.Join(ranges) {
 					if from := r.From.Truncate(time.Second).Add(time.Second); !from.After(r.To) { // whole seconds, as --to takes them
-						fmt.Fprintf(w, "`hive backup restore --to TIME` restores %s at any moment from %s to %s.\n",
+						fmt.Fprintf(w, "`hive backup restore --to TIME` can restore %s to any point from %s to %s.\n",
 							r.Cluster, from.Local().Format(time.DateTime), r.To.Local().Format(time.DateTime))
 					}
 				}
@@ -181,11 +183,12 @@ func listOne(b backup.Found, ranges []backup.Range) listedBackup {
 }
 
 func dataFlag(to *bool) cli.Flag {
-	return &cli.BoolFlag{Name: "data", Usage: "also save the content of objects, and of volumes up to their last checkpoint", Destination: to}
+	return &cli.BoolFlag{Name: "data", Usage: "also back up object data, and volume data up to the last checkpoint",
+		Destination: to}
 }
 
 func keyFlag(to *string) cli.Flag {
-	return &cli.StringFlag{Name: "key", Usage: "`FILE` with the key that `hive backup key` has shown", Destination: to}
+	return &cli.StringFlag{Name: "key", Usage: "`FILE` with the private key from `hive backup key`", Destination: to}
 }
 
 func nameOrLatest(c *cli.Context) string {

@@ -30,9 +30,10 @@ func backupFillCommand() *cli.Command {
 	var from placeFlags
 	var keyFile string
 	return &cli.Command{
-		Name: "fill", Usage: "bring back the content of objects and volumes into a restored cluster", ArgsUsage: "[NAME]",
-		Description: `It is for a cluster that was made with ` + "`hive backup restore`" + ` from a backup with --data, once all nodes have joined. Only content that
-cannot be read in the cluster is copied, so an interrupted run is continued by the same command. The cluster serves meanwhile.
+		Name: "fill", Usage: "copy object and volume data from a backup into a restored cluster", ArgsUsage: "[NAME]",
+		Description: `Run this command after "hive backup restore", once all nodes have joined. The backup must have
+been created with --data. Only data that the cluster cannot read is copied, so running the
+command again resumes an interrupted run. The cluster remains available.
 
 Examples:
   hive backup fill --from /mnt/backups --key backup.key`,
@@ -42,7 +43,7 @@ Examples:
 				return err
 			}
 			if keyFile == "" {
-				return usagef("say with --key in which file the key is that `hive backup key` has shown")
+				return usagef("--key is required: specify the file with the private key from `hive backup key`")
 			}
 			key, err := backup.LoadKey(keyFile)
 			if err != nil {
@@ -57,7 +58,7 @@ Examples:
 				return err
 			}
 			if b.Data == nil {
-				return fmt.Errorf("%s has records only, because it was made without --data", b.Name)
+				return fmt.Errorf("%s contains only metadata: it was created without --data", b.Name)
 			}
 			return fill(c, from.dir, b)
 		},
@@ -95,7 +96,7 @@ func fill(c *cli.Context, dir string, b *backup.Opened) error {
 			<-free
 		})
 		n, err := f.state()
-		bar.show(0, "%d blobs are back", n/100*100)
+		bar.show(0, "%d blobs restored", n/100*100)
 		return err
 	})
 	work.Wait()
@@ -104,7 +105,7 @@ func fill(c *cli.Context, dir string, b *backup.Opened) error {
 		return err
 	}
 	if !whole {
-		return errors.New("the daemon ended before all was back: run the same command again")
+		return errors.New("the daemon stopped before all data was restored: run the command again")
 	}
 	if f.sum.Blobs > 0 && f.sum.Missing == 0 { // a listing that finds nothing updates the cluster's status at once
 		if err := d.Lines(c.Context, "/v1/backup/lost", func([]byte) error { return nil }); err != nil {
@@ -113,9 +114,11 @@ func fill(c *cli.Context, dir string, b *backup.Opened) error {
 	}
 	bar.close()
 	return out.answer(f.sum, func(w io.Writer) {
-		fmt.Fprintf(w, "%s came back from %s (%s).\n", words.Plural(f.sum.Blobs, "blob"), f.sum.Backup, words.Size(f.sum.Bytes))
+		fmt.Fprintf(w, "%s restored from %s (%s).\n",
+			words.Plural(f.sum.Blobs, "blob"), f.sum.Backup, words.Size(f.sum.Bytes))
 		if f.sum.Missing > 0 {
-			fmt.Fprintf(w, "%s are not in the backup. Reading what they belong to fails.\n", words.Plural(f.sum.Missing, "blob"))
+			fmt.Fprintf(w, "%s not found in the backup. The affected objects and volumes cannot be read.\n",
+				words.Plural(f.sum.Missing, "blob"))
 		}
 	})
 }

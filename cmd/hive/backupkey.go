@@ -13,16 +13,17 @@ import (
 func backupKeyCommand() *cli.Command {
 	var dir, recipient string
 	return &cli.Command{
-		Name: "key", Usage: "make the key that opens the backups from now on",
-		Description: `The key is shown once and kept nowhere. The cluster only gets the public part, with which it encrypts. Earlier backups
-still need the key that they were written for.
+		Name: "key", Usage: "create the encryption key for future backups",
+		Description: `The private key is shown only once and is not stored. The cluster keeps only the public key.
+Earlier backups still require the key that they were encrypted for.
 
 Examples:
   hive backup key > backup.key
   hive backup key --recipient age1...`,
 		Flags: []cli.Flag{
 			dirFlag(&dir),
-			&cli.StringFlag{Name: "recipient", Usage: "public part `AGE1...` of a key that you have, as `age-keygen -y` prints it", Destination: &recipient},
+			&cli.StringFlag{Name: "recipient", Usage: "use this existing public `KEY`, as printed by age-keygen -y",
+				Destination: &recipient},
 		},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
@@ -41,7 +42,7 @@ Examples:
 			}
 			out := outputOf(c)
 			if secret != "" {
-				out.say("Keep this key outside of the cluster, in two places. Without it, nobody can read the backups.")
+				out.say("Store two copies of this key outside the cluster. Backups cannot be restored without it.")
 			}
 			return out.answer(keyAnswer{recipient, secret}, func(w io.Writer) {
 				fmt.Fprintf(w, "# backups are encrypted for %s\n", recipient)

@@ -10,10 +10,11 @@ func backupPromoteCommand() *cli.Command {
 	var dir string
 	var yes bool
 	return &cli.Command{
-		Name: "promote", Usage: "let a restored cluster replace its original",
-		Description: `A restored cluster is in standby, so that a drill cannot harm the original. It writes nothing to the
-original's backup place, replication targets, notification targets and external NATS, opens no BGP session, and
-claims no public address. Promote it only when the original is gone for good.
+		Name: "promote", Usage: "promote a restored cluster to replace the original",
+		Description: `A restored cluster starts in standby, so a restore drill cannot affect the original. It does not
+write to the original's backup location, replication targets, notification targets or external
+NATS server, open BGP sessions, or claim public IP addresses. Promote it only if the original is
+permanently lost.
 
 Examples:
   hive backup promote`,
@@ -23,8 +24,8 @@ Examples:
 				return err
 			}
 			out := outputOf(c)
-			out.say("This cluster takes over the original's backup place, targets and public addresses. " +
-				"The original must not run any more.")
+			out.say("This cluster will take over the original's backup location, targets and public IP addresses. " +
+				"The original must no longer be running.")
 			if err := confirm(c, yes); err != nil {
 				return err
 			}
@@ -32,7 +33,7 @@ Examples:
 			if err := ask(c, dir, "POST", "/v1/backup/promote", nil, &plan); err != nil {
 				return err
 			}
-			out.say("The cluster is promoted.")
+			out.say("The cluster was promoted.")
 			return answerPlan(c, plan)
 		},
 	}
@@ -41,6 +42,6 @@ Examples:
 func takeOverFlag(to *bool) cli.Flag {
 	return &cli.BoolFlag{
 		Name: "take-over", Destination: to,
-		Usage: "use the place of --to although it belongs to another cluster, or has become empty",
+		Usage: "use the --to location even if it belongs to another cluster or has been emptied",
 	}
 }

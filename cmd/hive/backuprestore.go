@@ -29,25 +29,30 @@ func parseMoment(text string) (time.Time, error) {
 			return at, nil
 		}
 	}
-	return time.Time{}, usagef("--to %q: give a time such as %q or %s", text, "2026-12-21 14:05:00", "2026-12-21T14:05:00Z")
+	return time.Time{}, usagef("invalid --to %q: expected a time such as %q or %s", text, "2026-12-21 14:05:00",
+		"2026-12-21T14:05:00Z")
 }
 
 func backupRestoreCommand() *cli.Command {
 	var o restoreOptions
 	return &cli.Command{
-		Name: "restore", Usage: "make the first node of a new cluster from a backup", ArgsUsage: "[NAME]",
-		Description: `Without a NAME it is the newest backup. The directory must be empty. The new cluster has all accounts, keys and other
-records of the old one, but its own id and certificates, so nodes of the old one cannot mix with it. The other nodes join it with the
-command that is printed. It stays in standby until ` + "`hive backup promote`" + `, so a drill does not disturb the original.
+		Name: "restore", Usage: "create the first node of a new cluster from a backup", ArgsUsage: "[NAME]",
+		Description: `NAME defaults to the latest backup. The data directory must be empty. The new cluster has all
+accounts, keys and other records of the original, but its own ID and certificates, so the
+original's nodes cannot connect to it. Add the other nodes with the printed join command. The
+cluster stays in standby until "hive backup promote", so a restore drill does not affect the
+original.
 
---to brings the state to a moment behind a backup. ` + "`hive backup list`" + ` shows which moments there are. A time without a zone is one of this host.
+--to restores to a point in time after a backup; "hive backup list" shows the available range.
+The time zone defaults to the host's.
 
 Examples:
   hive backup restore --from /mnt/backups --key backup.key --node node1 --hive-dir /var/lib/hive
   hive backup restore --from /mnt/backups --key backup.key --node node1 20261221T120000Z-c-59b1a0df
   hive backup restore --from /mnt/backups --key backup.key --node node1 --to "2026-12-21 14:05:00"`,
 		Flags: append(append(o.place.flags(), o.from.flags("from")...), keyFlag(&o.keyFile),
-			&cli.StringFlag{Name: "to", Usage: "`TIME` of the state that is wanted (default: that of the backup)", Destination: &o.to}),
+			&cli.StringFlag{Name: "to", Usage: "point in `TIME` to restore to (default: the time of the backup)",
+				Destination: &o.to}),
 		Action: func(c *cli.Context) error { return runRestore(c, o) },
 	}
 }
@@ -57,14 +62,14 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 		return err
 	}
 	if o.from.text == "" {
-		return usagef("say with --from where the backups are")
+		return usagef("--from is required: specify the backup location")
 	}
 	store, err := o.from.store()
 	if err != nil {
 		return err
 	}
 	if o.keyFile == "" {
-		return usagef("say with --key in which file the key is that `hive backup key` has shown")
+		return usagef("--key is required: specify the file with the private key from `hive backup key`")
 	}
 	key, err := backup.LoadKey(o.keyFile)
 	if err != nil {
@@ -92,7 +97,7 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 		return err
 	}
 	if o.place.region != "" && o.place.region != b.Region {
-		return usagef("--region %s: the backup is of a cluster in %s", o.place.region, b.Region)
+		return usagef("invalid --region %s: the backup is from a cluster in %s", o.place.region, b.Region)
 	}
 	out := outputOf(c)
 	bar := out.progress(0)
@@ -123,17 +128,19 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 }
 
 func showRestored(w io.Writer, r node.Restored) {
-	fmt.Fprintf(w, "Cluster %s goes on as %s with the state of %s. Node %s is in %s.\n\n",
+	fmt.Fprintf(w, "Cluster %s was restored as %s, as of %s. Node %s is in %s.\n\n",
 		r.Former, r.ClusterID, r.Of.Local().Format(time.DateTime), r.Node, r.Dir)
 	if r.Nodes > 1 {
-		fmt.Fprintf(w, "Run on each of the other %s, with a NAME of its own:\n  %s\n\n", words.Plural(r.Nodes-1, "node"), r.JoinCommand)
+		fmt.Fprintf(w, "To add the remaining %s, run this on each host with a unique NAME:\n  %s\n\n",
+			words.Plural(r.Nodes-1, "node"), r.JoinCommand)
 	}
-	fmt.Fprintf(w, "All access keys work as before, at %s (CA: %s).\n", r.Endpoint, r.CAFile)
+	fmt.Fprintf(w, "Existing access keys are valid at %s (CA: %s).\n", r.Endpoint, r.CAFile)
 	if r.HasData {
-		fmt.Fprintln(w, "When all nodes have joined, bring back the content of objects and volumes with `hive backup fill`.")
+		fmt.Fprintln(w, "When all nodes have joined, restore object and volume data with `hive backup fill`.")
 	} else {
-		fmt.Fprintln(w, "The backup was made without --data: it has no content of objects and volumes.")
+		fmt.Fprintln(w, "The backup was created without --data: it contains no object or volume data.")
 	}
-	fmt.Fprintln(w, "The cluster is in standby: it does not use the original's backup place, targets and public addresses.")
+	fmt.Fprintln(w, "The cluster is in standby: it does not use the original's backup location, "+
+		"targets or public IP addresses.")
 	fmt.Fprintln(w, "Unless this is a drill, run `hive backup promote`.")
 }

@@ -17,17 +17,18 @@ func backupScheduleCommand() *cli.Command {
 	var keep int
 	var data, takeOver bool
 	return &cli.Command{
-		Name: "schedule", Usage: "show or change when and where the cluster saves itself",
-		Description: `The leader of the control group writes the backups, so a directory must be one that all nodes share. Older backups than those
-to be kept are deleted, but never the newest one. ` + "`hive status`" + ` tells if a backup fails or is overdue. --every 0 ends the schedule.
+		Name: "schedule", Usage: "show or change the backup schedule",
+		Description: `The leader of the control group writes the backups, so a directory must be shared by all nodes.
+Backups beyond the --keep count are deleted, but never the latest. "hive status" reports failed
+and overdue backups. --every 0 disables the schedule.
 
 Examples:
   hive backup schedule
   hive backup schedule --every 1h --keep 24 --to /mnt/backups
   hive backup schedule --every 6h --keep 28 --to s3://saved/hive --s3-region eu-west-1 --access-key AKIA... --secret-key-file key`,
 		Flags: append(place.flags("to"), dirFlag(&place.dir), dataFlag(&data), takeOverFlag(&takeOver),
-			&cli.DurationFlag{Name: "every", Usage: "`TIME` between two backups", Destination: &every},
-			&cli.IntFlag{Name: "keep", Usage: "`N` backups are kept (default: all)", Destination: &keep}),
+			&cli.DurationFlag{Name: "every", Usage: "`INTERVAL` between backups", Destination: &every},
+			&cli.IntFlag{Name: "keep", Usage: "keep the latest `N` backups (default: all)", Destination: &keep}),
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
 				return err
@@ -40,7 +41,7 @@ Examples:
 				return answerPlan(c, plan)
 			}
 			if !c.IsSet("every") {
-				return usagef("say with --every how often, such as --every 1h")
+				return usagef("--every is required: specify an interval, such as --every 1h")
 			}
 			to, err := place.place()
 			if err != nil {
@@ -59,17 +60,19 @@ func answerPlan(c *cli.Context, p admin.BackupPlan) error {
 	return outputOf(c).answer(p, func(w io.Writer) {
 		switch {
 		case p.Every == 0:
-			fmt.Fprintln(w, "No backups are scheduled: `hive backup schedule --every 1h --keep 24 --to PLACE`")
+			fmt.Fprintln(w, "No backups are scheduled. To schedule them, "+
+				"run `hive backup schedule --every 1h --keep 24 --to LOCATION`.")
 		case p.Suspended:
-			fmt.Fprintf(w, "Backups are suspended: %s is the original cluster's place. "+
-				"Give another one with --to, or run `hive backup promote`.\n", p.To)
+			fmt.Fprintf(w, "Backups are suspended: %s belongs to the original cluster. Specify another location with --to, "+
+				"or run `hive backup promote`.\n", p.To)
 		case p.Keep == 0:
-			fmt.Fprintf(w, "A backup every %s to %s. All are kept.\n", time.Duration(p.Every)*time.Second, p.To)
+			fmt.Fprintf(w, "Backing up every %s to %s, keeping all backups.\n", time.Duration(p.Every)*time.Second, p.To)
 		default:
-			fmt.Fprintf(w, "A backup every %s to %s. The newest %d are kept.\n", time.Duration(p.Every)*time.Second, p.To, p.Keep)
+			fmt.Fprintf(w, "Backing up every %s to %s, keeping the latest %d.\n",
+				time.Duration(p.Every)*time.Second, p.To, p.Keep)
 		}
 		if p.Last != "" {
-			fmt.Fprintf(w, "Last: %s (%s)\n", p.Last, words.Size(p.Size))
+			fmt.Fprintf(w, "Last backup: %s (%s)\n", p.Last, words.Size(p.Size))
 		}
 		if p.Cause != "" {
 			fmt.Fprintf(w, "Failed at %s: %s\n", p.Failed.Local().Format(time.DateTime), p.Cause)

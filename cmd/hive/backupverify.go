@@ -26,16 +26,17 @@ func backupVerifyCommand() *cli.Command {
 	var keyFile string
 	var data bool
 	return &cli.Command{
-		Name: "verify", Usage: "read a backup back and check all of it", ArgsUsage: "[NAME]",
-		Description: `Without a NAME it is the newest backup. Without --key, only the checksums of the files are compared. With it, every state is
-decrypted and restored into a temporary directory. The same goes for the log behind the backup. --data also reads the content of every
-object and volume, which takes as long as to bring it back.
+		Name: "verify", Usage: "verify the integrity of a backup", ArgsUsage: "[NAME]",
+		Description: `NAME defaults to the latest backup. Without --key, only file checksums are verified. With --key,
+the metadata and the change log that follows the backup are decrypted and restored into a
+temporary directory. --data also reads all object and volume data, which takes as long as
+restoring it.
 
 Examples:
   hive backup verify
   hive backup verify --from /mnt/backups --key backup.key 20261221T120000Z-c-59b1a0df`,
 		Flags: append(from.flags("from"), dirFlag(&from.dir), keyFlag(&keyFile),
-			&cli.BoolFlag{Name: "data", Usage: "also read, decrypt and compare the content of objects and volumes", Destination: &data}),
+			&cli.BoolFlag{Name: "data", Usage: "also decrypt and verify object and volume data", Destination: &data}),
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 1); err != nil {
 				return err
@@ -45,7 +46,7 @@ Examples:
 				return err
 			}
 			if data && keyFile == "" {
-				return usagef("--data needs --key: content can only be compared once it is decrypted")
+				return usagef("--data requires --key: data must be decrypted to be verified")
 			}
 			out := outputOf(c)
 			bar := out.progress(0)
@@ -59,7 +60,8 @@ Examples:
 				return err
 			}
 			if v.Data != nil && v.Data.BadAll > 0 {
-				return fmt.Errorf("%d of %s are damaged or missing. The next backup with --data sends what is missing and still in the cluster", v.Data.BadAll, words.Plural(v.Data.Blobs, "blob"))
+				return fmt.Errorf("%d of %s are corrupt or missing: the next backup with --data uploads the missing blobs that "+
+					"the cluster still has", v.Data.BadAll, words.Plural(v.Data.Blobs, "blob"))
 			}
 			return nil
 		},
@@ -68,21 +70,21 @@ Examples:
 
 func showVerified(w io.Writer, v verified) {
 	if v.Opened {
-		verdict := "good"
+		verdict := "intact"
 		if v.Data != nil && v.Data.BadAll > 0 {
 			verdict = "incomplete"
 		}
-		fmt.Fprintf(w, "%s: %s (%s). It has %s.\n", v.Name, verdict, words.Size(v.Size), contentText(*v.Content))
+		fmt.Fprintf(w, "%s: %s (%s). It contains %s.\n", v.Name, verdict, words.Size(v.Size), contentText(*v.Content))
 	} else {
-		fmt.Fprintf(w, "%s: all files are as they were written (%s). Give --key to restore the states too.\n", v.Name, words.Size(v.Size))
+		fmt.Fprintf(w, "%s: all checksums match (%s). Specify --key to also test a restore.\n", v.Name, words.Size(v.Size))
 	}
 	if !v.Log.IsZero() {
-		fmt.Fprintf(w, "The log behind it is whole until %s.\n", v.Log.Local().Format(time.DateTime))
+		fmt.Fprintf(w, "The change log is intact up to %s.\n", v.Log.Local().Format(time.DateTime))
 	}
 	if v.Data == nil {
 		return
 	}
-	fmt.Fprintf(w, "%s of content were read (%s).\n", words.Plural(v.Data.Blobs, "blob"), words.Size(v.Data.Bytes))
+	fmt.Fprintf(w, "Read %s of data (%s).\n", words.Plural(v.Data.Blobs, "blob"), words.Size(v.Data.Bytes))
 	for _, b := range v.Data.Bad {
 		fmt.Fprintf(w, "%s, blob %s: %s\n", b.Of, b.Blob, b.Cause)
 	}
@@ -94,7 +96,7 @@ type verification struct {
 }
 
 func verify(c *cli.Context, from backup.Store, in verification, step func(format string, args ...any)) (v verified, err error) {
-	did := func(p backup.Part) { step("%s is whole", p.File) }
+	did := func(p backup.Part) { step("%s is intact", p.File) }
 	var m *backup.Manifest
 	var key *backup.Key
 	if in.keyFile == "" {
@@ -119,20 +121,20 @@ func verify(c *cli.Context, from backup.Store, in verification, step func(format
 		}
 	}
 	if err == nil {
-		v.Log, _, err = backup.CheckLog(c.Context, from, m, key, func(name string) { step("%s is whole", name) })
+		v.Log, _, err = backup.CheckLog(c.Context, from, m, key, func(name string) { step("%s is intact", name) })
 	}
 	return v, err
 }
 
 func restoreAll(c *cli.Context, b *backup.Opened, v *verified, data bool, step func(format string, args ...any)) error {
-	did := func(p backup.Part) { step("%s is whole", p.File) }
+	did := func(p backup.Part) { step("%s is intact", p.File) }
 	if !data {
 		content, err := b.Verify(c.Context, did)
 		v.Content = &content
 		return err
 	}
 	content, checked, err := b.VerifyData(c.Context, did, func(k backup.Checked) {
-		step("%d blobs read (%s), %d are bad", k.Blobs, words.Size(k.Bytes), k.BadAll)
+		step("%d blobs read (%s), %d corrupt or missing", k.Blobs, words.Size(k.Bytes), k.BadAll)
 	})
 	v.Content, v.Data = &content, &checked
 	return err

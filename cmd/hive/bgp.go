@@ -16,7 +16,7 @@ const bgpPath = "/v1/network/bgp"
 
 func bgpCommand() *cli.Command {
 	return &cli.Command{
-		Name: "bgp", Usage: "announce public addresses to routers",
+		Name: "bgp", Usage: "advertise public IP addresses to routers over BGP",
 		Subcommands: []*cli.Command{bgpAddCommand(), bgpListCommand(), bgpRemoveCommand()},
 	}
 }
@@ -26,9 +26,10 @@ func bgpAddCommand() *cli.Command {
 	var asn, own uint
 	var in admin.BGPPeer
 	return &cli.Command{
-		Name: "add", Usage: "have the nodes announce the addresses of their instances to a router", ArgsUsage: "ADDRESS",
-		Description: `Each node connects to TCP port 179 of the router, which needs the nodes as its neighbours. It announces IPv4 addresses
-to a router's IPv4 address, and IPv6 addresses to its IPv6 address. The nodes take no routes from it.
+		Name: "add", Usage: "add a router as a BGP peer", ArgsUsage: "ADDRESS",
+		Description: `Each node connects to TCP port 179 of the router, which must have the nodes configured as
+neighbors. Nodes advertise their instances' IPv4 addresses to IPv4 peers and IPv6 addresses to
+IPv6 peers. They do not import routes.
 
 Examples:
   hive network bgp add 192.168.1.1 --asn 65001
@@ -37,15 +38,15 @@ Examples:
 			dirFlag(&dir),
 			&cli.UintFlag{Name: "asn", Usage: "the router's `ASN`", Destination: &asn},
 			&cli.UintFlag{Name: "own-asn", Usage: "the nodes' `ASN`", Value: 64512, Destination: &own},
-			&cli.StringFlag{Name: "zone", Usage: "only nodes in `ZONE` connect (default: all)", Destination: &in.Zone},
-			&cli.StringFlag{Name: "password-file", Usage: "`FILE` with the password for TCP MD5", Destination: &passwordFile},
+			&cli.StringFlag{Name: "zone", Usage: "peer only with nodes in `ZONE` (default: all)", Destination: &in.Zone},
+			&cli.StringFlag{Name: "password-file", Usage: "`FILE` with the TCP MD5 password", Destination: &passwordFile},
 		},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err
 			}
 			if asn == 0 || asn > 1<<32-1 || own > 1<<32-1 {
-				return usagef("`%s` needs --asn, and an ASN has at most 32 bits: see `%s --help`", helpName(c), helpName(c))
+				return usagef("`%s` requires --asn, and ASNs must fit in 32 bits: see `%s --help`", helpName(c), helpName(c))
 			}
 			in.Address, in.ASN, in.OwnASN = c.Args().First(), uint32(asn), uint32(own)
 			if passwordFile != "" {
@@ -71,7 +72,7 @@ Examples:
 func bgpListCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "list", Aliases: []string{"status"}, Usage: "list the routers and the nodes' sessions with them",
+		Name: "list", Aliases: []string{"status"}, Usage: "list BGP peers and their sessions",
 		Description: `Examples:
   hive network bgp list
   hive network bgp list --output json`,
@@ -85,14 +86,14 @@ func bgpListCommand() *cli.Command {
 				return err
 			}
 			return outputOf(c).answer(peers, func(w io.Writer) {
-				row(w, "ROUTER", "ASN", "OWN ASN", "ZONE", "NODE", "ROUTES", "SESSION")
+				row(w, "ROUTER", "ASN", "LOCAL ASN", "ZONE", "NODE", "ROUTES", "SESSION")
 				for _, p := range peers {
 					zone := p.Zone
 					if zone == "" {
 						zone = "all"
 					}
 					if len(p.Sessions) == 0 {
-						row(w, p.Address, p.ASN, p.OwnASN, zone, "-", "-", "no node runs instances there")
+						row(w, p.Address, p.ASN, p.OwnASN, zone, "-", "-", "no compute nodes")
 					}
 					for _, s := range p.Sessions {
 						state := "up"
@@ -110,7 +111,7 @@ func bgpListCommand() *cli.Command {
 func bgpRemoveCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "remove", Usage: "end the sessions with a router, which drops the routes", ArgsUsage: "ADDRESS",
+		Name: "remove", Usage: "remove a BGP peer and withdraw its routes", ArgsUsage: "ADDRESS",
 		Description: `Examples:
   hive network bgp list
   hive network bgp remove 192.168.1.1`,

@@ -39,7 +39,7 @@ complete -c hive -a '(__hive_complete)'
 
 func completionCommand() *cli.Command {
 	return &cli.Command{
-		Name: "completion", Category: categoryOther, Usage: "print the script that completes hive's commands in a shell", ArgsUsage: "bash|zsh|fish",
+		Name: "completion", Usage: "print a shell completion script", ArgsUsage: "bash|zsh|fish",
 		Description: `Examples:
   eval "$(hive completion bash)"
   hive completion bash > /etc/bash_completion.d/hive
@@ -55,7 +55,7 @@ func runCompletion(c *cli.Context) error {
 	shell := c.Args().First()
 	script, ok := map[string]string{"bash": bashCompletion, "zsh": zshCompletion, "fish": fishCompletion}[shell]
 	if !ok {
-		return usagef("no completion for the shell %q: give bash, zsh or fish", shell)
+		return usagef("unsupported shell %q: expected bash, zsh or fish", shell)
 	}
 	return outputOf(c).answer(map[string]string{"shell": shell, "script": script}, func(w io.Writer) { fmt.Fprint(w, script) })
 }

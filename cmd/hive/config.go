@@ -73,7 +73,7 @@ func parseNumber(s string, set func(int64)) error {
 	}
 	n, err := strconv.ParseInt(s, 10, 32)
 	if err != nil {
-		return fmt.Errorf("%q is not a number that fits", s)
+		return fmt.Errorf("%q is not a number in the valid range", s)
 	}
 	set(n)
 	return nil
@@ -89,21 +89,22 @@ func shownNumber(n int64) string {
 func configCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "config", Category: categoryChange, Usage: "show the choices of this node, or change them", ArgsUsage: "[KEY=VALUE …]",
-		Description: `The keys but gpus and peers are flags of ` + "`hive init`" + ` and mean the same. An empty value is the default again. A change is in force
-when the daemon starts the next time. What would break the node is refused. Settings of the whole cluster
-are those of ` + "`hive cluster settings`" + `.
+		Name: "config", Category: categoryCluster, Usage: "show or change this node's configuration",
+		ArgsUsage: "[KEY=VALUE …]",
+		Description: `Except for gpus and peers, the keys match the flags of "hive init". An empty value restores the
+default. Changes take effect when the daemon restarts. Changes that would break the node are
+rejected. For cluster-wide settings, see "hive cluster settings".
 
-  bind=10.0.0.9        IP of every port; the others learn of it by themselves
-  advertise=HOST       host or IP under which the others reach this node
-  peers=10.0.0.7       other nodes, if all addresses have changed; needs no restart
+  bind=10.0.0.9        IP address to listen on; other nodes discover it automatically
+  advertise=HOST       host name or IP address advertised to other nodes
+  peers=10.0.0.7       other nodes to contact if all addresses have changed; needs no restart
   cap=api,s3,ebs       capabilities
-  vcpus=32             virtual processors that instances here may be promised
-  memory=65536         MiB of memory for them
-  emulate=arm64        architecture that instances here may have besides the machine's own; they are slow
-  gpus=g4dn@ADDRESS    PCI devices for a family of instance types, such as g4dn@0000:3b:00.0,g4dn@0000:5e:00.0
-  vxlan-port=4789      UDP port of the networks between nodes
-  log-level=debug      least level that the daemon logs: debug, info, warn or error
+  vcpus=32             vCPUs allocatable to instances
+  memory=65536         memory allocatable to instances, in MiB
+  emulate=arm64        additional instance architecture to emulate (slow)
+  gpus=g4dn@ADDRESS    PCI devices by instance family, such as g4dn@0000:3b:00.0,g4dn@0000:5e:00.0
+  vxlan-port=4789      UDP port for VXLAN traffic between nodes
+  log-level=debug      minimum log level: debug, info, warn or error
   log-format=json      text or json
 
 Examples:
@@ -157,7 +158,8 @@ func showConfig(c *cli.Context, dir string, changed bool) error {
 			row(w, s.Key, s.Value)
 		}
 		if a.Restart {
-			fmt.Fprintln(w, "\nThe daemon goes on as it was until it starts again: `systemctl restart hive`, or `hive stop` and what started it.")
+			fmt.Fprintln(w, "\nRestart the daemon to apply the change: run `systemctl restart hive`, "+
+				"or `hive stop` and start it again.")
 		}
 	})
 }
@@ -174,7 +176,7 @@ func changeConfig(c *cli.Context, dir string) error {
 		return mayLose(c, dir, had, *cfg)
 	})
 	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("%w: run the command as the user of the daemon, such as root", err)
+		return fmt.Errorf("%w: run the command as the daemon's user, such as root", err)
 	}
 	if err != nil {
 		return err
@@ -188,7 +190,7 @@ func applyChoices(cfg *node.Config, words []string) error {
 	for _, word := range words {
 		key, value, ok := strings.Cut(word, "=")
 		if !ok {
-			return usagef("%q: give KEY=VALUE, such as log-level=debug", word)
+			return usagef("invalid value %q: expected KEY=VALUE, such as log-level=debug", word)
 		}
 		values[key] = value
 	}
@@ -205,7 +207,7 @@ func applyChoices(cfg *node.Config, words []string) error {
 		}
 	}
 	for key := range values {
-		return usagef("there is no key %q: there are %s", key, strings.Join(names, ", "))
+		return usagef("unknown key %q: expected one of %s", key, strings.Join(names, ", "))
 	}
 	return nil
 }
@@ -222,20 +224,23 @@ func mayLose(c *cli.Context, dir string, had, now node.Config) error {
 	if loses(cluster.CapS3) {
 		var p admin.Placement
 		if err := ask(c, dir, "GET", placementPath, nil, &p); err != nil {
-			return fmt.Errorf("whether this node keeps objects, for which it needs the capability s3, is not known: %w", err)
+			return fmt.Errorf("cannot determine whether this node stores objects, which requires the s3 capability: %w", err)
 		}
 		i := slices.IndexFunc(p.Nodes, func(n admin.PlacementNode) bool { return n.Node == had.Node })
 		if i >= 0 && p.Nodes[i].Places > 0 {
-			return fmt.Errorf("%w: this node keeps objects, for which it needs the capability s3: move them away first with `hive placement apply --without %s`", cluster.ErrBadInput, had.Name)
+			return fmt.Errorf("%w: this node stores objects, which requires the s3 capability: "+
+				"evacuate them first with `hive placement apply --without %s`", cluster.ErrBadInput, had.Name)
 		}
 	}
 	if loses(cluster.CapEC2) || loses(cluster.CapVPC) {
 		var instances []admin.Instance
 		if err := ask(c, dir, "GET", "/v1/instances", nil, &instances); err != nil {
-			return fmt.Errorf("whether instances run on this node, for which it needs the capabilities ec2 and vpc, is not known: %w", err)
+			return fmt.Errorf("cannot determine whether this node has instances, which require the ec2 and vpc capabilities: %w",
+				err)
 		}
 		if ids := instancesOn(instances, had.Node); len(ids) > 0 {
-			return fmt.Errorf("%w: this node has instances, for which it needs the capabilities ec2 and vpc: terminate them first, or stop them and start them elsewhere: %s",
+			return fmt.Errorf("%w: this node has instances, which require the ec2 and vpc capabilities: "+
+				"terminate them first, or stop them and start them elsewhere: %s",
 				cluster.ErrBadInput, strings.Join(ids, ", "))
 		}
 	}

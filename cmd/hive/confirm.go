@@ -9,7 +9,7 @@ import (
 )
 
 func yesFlag(dest *bool) cli.Flag {
-	return &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do it without asking", Destination: dest}
+	return &cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "skip the confirmation prompt", Destination: dest}
 }
 
 // confirm asks the operator whether to continue, after the effect was printed. Without a terminal it returns an
@@ -19,15 +19,15 @@ func confirm(c *cli.Context, yes bool) error {
 		return nil
 	}
 	if !isTerminal(c.App.Reader) {
-		return usagef("nobody can be asked, as the input is not a terminal: repeat the command with --yes")
+		return usagef("cannot prompt for confirmation because stdin is not a terminal: use --yes")
 	}
 	fmt.Fprint(c.App.ErrWriter, "Continue? [y/N] ")
 	answer, err := bufio.NewReader(c.App.Reader).ReadString('\n')
 	if err != nil {
-		return fmt.Errorf("no answer, nothing was changed: %w", err)
+		return fmt.Errorf("no confirmation, nothing was changed: %w", err)
 	}
 	if a := strings.ToLower(strings.TrimSpace(answer)); a != "y" && a != "yes" {
-		return fmt.Errorf("nothing was changed")
+		return fmt.Errorf("canceled, nothing was changed")
 	}
 	return nil
 }

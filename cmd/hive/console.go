@@ -13,9 +13,10 @@ import (
 func consoleCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "console", Category: categoryLook, Usage: "print a link that opens the web console as an operator",
-		Description: `Each node serves the console on port 9443. The link works once, within five minutes, and signs in as the root
-user of the cluster's first account. Users with a password or an access key sign in without a link.
+		Name: "console", Category: categoryAccess, Usage: "print an operator sign-in link for the web console",
+		Description: `Every node serves the console on port 9443. The link can be used once within five minutes and
+signs you in as the root user of the cluster's first account. Users with a password or an access
+key do not need a link.
 
 Examples:
   hive console
@@ -30,7 +31,8 @@ Examples:
 				return err
 			}
 			return outputOf(c).answer(made, func(w io.Writer) {
-				fmt.Fprintf(w, "%s\n\nThe link works once, until %s. Browsers warn of the certificate until they know the cluster's CA,\nwhich is in the file ca.pem of each node's directory.\n",
+				fmt.Fprintf(w, "%s\n\nThe link can be used once and expires at %s. "+
+					"Browsers show a certificate warning until you trust the\ncluster's CA: ca.pem in any node's data directory.\n",
 					made.Link, made.Until.Local().Format(time.TimeOnly))
 			})
 		},

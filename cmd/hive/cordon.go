@@ -10,11 +10,12 @@ import (
 )
 
 func nodeCordonCommand() *cli.Command {
-	return cordonCommand("cordon", false, "give a node no new instances", `What runs there goes on. hive node uncordon ends it.`)
+	return cordonCommand("cordon", false, "stop scheduling new instances on a node",
+		"Running instances are not affected. Undo with hive node uncordon.")
 }
 
 func nodeUncordonCommand() *cli.Command {
-	return cordonCommand("uncordon", true, "let a node get new instances again", `It takes back hive node cordon.`)
+	return cordonCommand("uncordon", true, "resume scheduling new instances on a node", "Reverses hive node cordon.")
 }
 
 func cordonCommand(name string, undo bool, usage, description string) *cli.Command {
@@ -33,9 +34,9 @@ func cordonCommand(name string, undo bool, usage, description string) *cli.Comma
 			}
 			return outputOf(c).answer(now, func(w io.Writer) {
 				if now.Cordoned {
-					fmt.Fprintf(w, "%s gets no new instances\n", now.Node)
+					fmt.Fprintf(w, "%s is cordoned: it accepts no new instances\n", now.Node)
 				} else {
-					fmt.Fprintf(w, "%s gets new instances again\n", now.Node)
+					fmt.Fprintf(w, "%s is uncordoned: it accepts new instances\n", now.Node)
 				}
 			})
 		},

@@ -127,9 +127,9 @@ func (d *daemon) deathReport() error {
 	path := filepath.Join(d.dir, logName)
 	lines, err := lastLines(path, d.logFrom, logTail)
 	if err != nil {
-		return fmt.Errorf("the daemon ended, and its log cannot be read: %w", err)
+		return fmt.Errorf("the daemon exited, and its log cannot be read: %w", err)
 	}
-	text := "the daemon ended; the last lines of " + path + ":"
+	text := "the daemon exited; last lines of " + path + ":"
 	for _, l := range lines {
 		text += "\n  " + l
 	}

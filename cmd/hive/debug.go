@@ -22,7 +22,7 @@ import (
 
 func debugCommand() *cli.Command {
 	return &cli.Command{
-		Name: "debug", Category: categoryLook, Usage: "collect what helps to find a fault",
+		Name: "debug", Category: categoryCluster, Usage: "collect troubleshooting information",
 		Subcommands: []*cli.Command{debugBundleCommand()},
 	}
 }
@@ -30,11 +30,11 @@ func debugCommand() *cli.Command {
 func debugBundleCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "bundle", Usage: "write one file with what all nodes say about themselves", ArgsUsage: "[FILE]",
-		Description: `The file has for each node its status, settings, metrics, slow requests, goroutines, memory and
-processor profile, the end of its log, and the host's kernel and disks. Keys, tokens and signatures
-are replaced, and so are the names of buckets and objects. Account ids, addresses and the names of
-nodes and roles stay. It takes some seconds, also when nodes do not answer.
+		Name: "bundle", Usage: "write a support bundle with diagnostics from all nodes", ArgsUsage: "[FILE]",
+		Description: `For each node, the bundle contains the status, settings, metrics, slow requests, goroutines,
+memory and CPU profiles, recent log, and kernel and disk details. Keys, tokens, signatures,
+bucket names and object keys are redacted. Account IDs, addresses, node names and role names are
+not. Collection takes a few seconds, even if nodes are unreachable.
 
 Examples:
   hive debug bundle
@@ -75,7 +75,7 @@ func runDebugBundle(c *cli.Context, dir string) (err error) {
 	out := outputOf(c)
 	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, os.ErrExist) {
-		return fmt.Errorf("%s exists: give another name", name)
+		return fmt.Errorf("%s already exists: specify another file name", name)
 	}
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func runDebugBundle(c *cli.Context, dir string) (err error) {
 			err = errors.Join(err, os.Remove(name))
 		}
 	}()
-	out.say("hive: collecting from all nodes; this takes some seconds")
+	out.say("hive: collecting from all nodes; this takes a few seconds")
 	answer := bundleAnswer{File: name}
 	err = writeBundle(file, func(b *bundleWriter) error {
 		return d.Values(c.Context, "/v1/bundle", func(dec *json.Decoder) error {
@@ -108,12 +108,13 @@ func runDebugBundle(c *cli.Context, dir string) (err error) {
 func showBundle(w io.Writer, a bundleAnswer) {
 	for _, n := range a.Nodes {
 		if n.Error != "" {
-			row(w, n.Node, "does not answer: "+n.Error)
+			row(w, n.Node, "unreachable: "+n.Error)
 		} else {
 			row(w, n.Node, words.Listed(n.Files))
 		}
 	}
-	fmt.Fprintf(w, "%s has %s. Keys, tokens and the names of buckets and objects are replaced; look through it before you pass it on.\n", a.File, words.Size(a.Bytes))
+	fmt.Fprintf(w, "Wrote %s (%s). Keys, tokens, bucket names and object keys are redacted; "+
+		"review the bundle before you share it.\n", a.File, words.Size(a.Bytes))
 }
 
 // bundleWriter writes files below a directory for each node.

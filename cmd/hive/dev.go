@@ -22,8 +22,9 @@ import (
 
 func devCommand() *cli.Command {
 	return &cli.Command{
-		Name: "dev", Category: categoryMachine, Usage: "a whole cluster of real processes on this machine",
-		Description: `Node i listens on 127.0.1.i with the standard ports; no root is needed.
+		Name: "dev", Category: categoryCluster, Usage: "run a development cluster on this host",
+		Description: `Each node is a separate process. Node N listens on 127.0.1.N with the standard ports. Root is
+not required.
 
 Examples:
   hive dev start --nodes 3
@@ -49,7 +50,7 @@ type devOptions struct {
 func devStatusCommand() *cli.Command {
 	var o devOptions
 	return &cli.Command{
-		Name: "status", Usage: "show the processes and what the cluster says of itself",
+		Name: "status", Usage: "show the status of the development cluster",
 		Description: `Examples:
   hive dev status
   hive dev status --output json`,
@@ -124,7 +125,7 @@ func (n devNode) status(ctx context.Context) (devNodeStatus, error) {
 
 func showDev(w io.Writer, a devStatusAnswer) {
 	fmt.Fprintf(w, "Development cluster in %s\n\n", a.Dir)
-	row(w, "NODE", "STATE", "PID", "ENDPOINT", "LEADER SEEN", "EPOCH", "OWED SHARDS")
+	row(w, "NODE", "STATE", "PID", "ENDPOINT", "LEADER", "EPOCH", "PENDING SHARDS")
 	for _, n := range a.Nodes {
 		if n.Status == nil {
 			row(w, n.Node, n.State, n.PID, orDash(n.Endpoint))
@@ -147,7 +148,7 @@ func devKillCommand() *cli.Command {
 	var o devOptions
 	return &cli.Command{
 		Name: "kill", Usage: "kill a node's process with SIGKILL", ArgsUsage: "NODE",
-		Description: `As if its machine had lost power, except that its files are as the kernel knows them.
+		Description: `Simulates a host crash, except that unsynced writes survive in the page cache.
 
 Examples:
   hive dev kill node3`,
@@ -166,7 +167,7 @@ func runDevKill(c *cli.Context, o devOptions) error {
 		return err
 	}
 	if pid == 0 {
-		return fmt.Errorf("%s does not run: see `hive dev status`", n.name)
+		return fmt.Errorf("%s is not running: see `hive dev status`", n.name)
 	}
 	if err := unix.Kill(pid, unix.SIGKILL); err != nil {
 		return fmt.Errorf("kill process %d of %s: %w", pid, n.name, err)
@@ -196,15 +197,17 @@ func devArgument(c *cli.Context, o devOptions) (devNode, error) {
 func devEnvCommand() *cli.Command {
 	var o devOptions
 	return &cli.Command{
-		Name: "env", Usage: "print the environment for AWS clients, for a shell's eval",
-		Description: `The endpoint is a name where this machine resolves all names below localhost, as systemd-resolved
-does: newer Terraform and SDKs ask S3 Control at ACCOUNT.HOST. Else it is node's address.
+		Name: "env", Usage: "print environment variables for AWS clients",
+		Description: `If this host resolves subdomains of localhost, as systemd-resolved does, the endpoint is a host
+name, because recent Terraform and SDK versions call S3 Control at ACCOUNT.HOST. Otherwise it is
+the node's IP address.
 
 Examples:
   eval "$(hive dev env)"
   eval "$(hive dev env --node node2)"`,
 		Flags: []cli.Flag{devDirFlag(&o.dir),
-			&cli.StringFlag{Name: "node", Usage: "the endpoint of `NODE` (default: the first that runs)", Destination: &o.node}},
+			&cli.StringFlag{Name: "node", Usage: "use the endpoint of `NODE` (default: the first running node)",
+				Destination: &o.node}},
 		Action: func(c *cli.Context) error { return runDevEnv(c, o) },
 	}
 }
@@ -236,15 +239,15 @@ func runDevEnv(c *cli.Context, o devOptions) error {
 func devStopCommand() *cli.Command {
 	var o devOptions
 	return &cli.Command{
-		Name: "stop", Usage: "stop all nodes, and wait until they are gone",
-		Description: `The data stays for the next start, unless --delete is given. Instances go on without their nodes, and
-wait for their disks until the next start; --delete ends them.
+		Name: "stop", Usage: "stop all nodes and wait for them to exit",
+		Description: `Data is kept, and instances keep running with their disk I/O paused until the next start.
+--delete terminates the instances and deletes all data.
 
 Examples:
   hive dev stop
   hive dev stop --delete`,
 		Flags: []cli.Flag{devDirFlag(&o.dir), timeoutFlag(&o.timeout, time.Minute),
-			&cli.BoolFlag{Name: "delete", Usage: "remove the directory with all data too", Destination: &o.delete}},
+			&cli.BoolFlag{Name: "delete", Usage: "also delete the directory and all data", Destination: &o.delete}},
 		Action: func(c *cli.Context) error { return runDevStop(c, o) },
 	}
 }
@@ -267,7 +270,7 @@ func runDevStop(c *cli.Context, o devOptions) error {
 	if o.delete {
 		for _, n := range cl.all() {
 			if err := node.ClearHost(ctx, n.dir, slog.New(slog.DiscardHandler)); err != nil {
-				return fmt.Errorf("what %s has left running: %w", n.name, err)
+				return fmt.Errorf("clean up after %s: %w", n.name, err)
 			}
 		}
 		if err := os.RemoveAll(cl.dir); err != nil {
@@ -278,7 +281,7 @@ func runDevStop(c *cli.Context, o devOptions) error {
 		if o.delete {
 			fmt.Fprintf(w, "stopped %s and removed %s\n", words.Plural(len(stopped), "node"), cl.dir)
 		} else {
-			fmt.Fprintf(w, "stopped %s; the data stays in %s\n", words.Plural(len(stopped), "node"), cl.dir)
+			fmt.Fprintf(w, "stopped %s; the data remains in %s\n", words.Plural(len(stopped), "node"), cl.dir)
 		}
 	})
 }
@@ -295,7 +298,8 @@ func (cl *devCluster) stop(ctx context.Context, bar *progress) ([]string, error)
 	results := make(chan result, len(nodes))
 	for _, n := range nodes {
 		go func() {
-			ran, err := stopNode(ctx, n.dir, func(waits []string) { bar.show(0, "%s waits for %s", n.name, strings.Join(waits, "; ")) })
+			ran, err := stopNode(ctx, n.dir,
+				func(waits []string) { bar.show(0, "%s is waiting for %s", n.name, strings.Join(waits, "; ")) })
 			results <- result{n, ran, err}
 		}()
 	}
@@ -311,7 +315,7 @@ func (cl *devCluster) stop(ctx context.Context, bar *progress) ([]string, error)
 		if r.ran {
 			stopped = append(stopped, r.node.name)
 		}
-		bar.show(i+1, "%s is stopped", r.node.name)
+		bar.show(i+1, "stopped %s", r.node.name)
 	}
 	return stopped, errors.Join(errs...)
 }

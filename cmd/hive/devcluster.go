@@ -41,12 +41,12 @@ type devNode struct{ name, dir, ip string }
 func devDirFlag(dest *string) cli.Flag {
 	return &cli.StringFlag{
 		Name: "dir", EnvVars: []string{"HIVE_DEV_DIR"}, Value: "~/.hive-dev",
-		Usage: "`DIR` of the development cluster", Destination: dest,
+		Usage: "development cluster directory `DIR`", Destination: dest,
 	}
 }
 
 // errNoDev means that a directory has no development cluster.
-var errNoDev = errors.New("there is no development cluster")
+var errNoDev = errors.New("no development cluster found")
 
 func loadDev(dir string) (*devCluster, error) {
 	dir, err := resolveDir(dir)
@@ -56,14 +56,15 @@ func loadDev(dir string) (*devCluster, error) {
 	cl := &devCluster{dir: dir}
 	raw, err := os.ReadFile(filepath.Join(dir, devFile))
 	if errors.Is(err, os.ErrNotExist) {
-		return cl, fmt.Errorf("%w in %s: start one with `hive dev start`, or name its directory with --dir", errNoDev, dir)
+		return cl, fmt.Errorf("%w in %s: start one with `hive dev start`, or specify its directory with --dir", errNoDev, dir)
 	}
 	if err != nil {
 		return nil, err
 	}
 	cl.Zones = maxDevZones
 	if err := json.Unmarshal(raw, cl); err != nil || cl.Zones < 1 || cl.Zones > maxDevZones || cl.Nodes < 1 || cl.Nodes > maxDevNodes {
-		return nil, fmt.Errorf("%s is damaged: remove %s and start again with `hive dev start`", filepath.Join(dir, devFile), dir)
+		return nil, fmt.Errorf("%s is corrupt: remove %s and start again with `hive dev start`",
+			filepath.Join(dir, devFile), dir)
 	}
 	return cl, nil
 }
@@ -74,7 +75,7 @@ func (cl *devCluster) save() error {
 		return err
 	}
 	if entries, err := os.ReadDir(cl.dir); err != nil || len(entries) > 0 {
-		return errors.Join(err, fmt.Errorf("%s holds other files: choose an empty directory with --dir", cl.dir))
+		return errors.Join(err, fmt.Errorf("%s is not empty: choose an empty directory with --dir", cl.dir))
 	}
 	cl.fresh = true
 	return cl.write()
@@ -122,7 +123,7 @@ func (cl *devCluster) named(arg string) (devNode, error) {
 	digits := strings.TrimPrefix(strings.TrimPrefix(arg, "n-"), "node")
 	i, err := strconv.Atoi(digits)
 	if err != nil || i < 1 || i > cl.Nodes {
-		return devNode{}, usagef("there is no node %q in %s: it has node1 to node%d", arg, cl.dir, cl.Nodes)
+		return devNode{}, usagef("node %q not found in %s: expected node1 to node%d", arg, cl.dir, cl.Nodes)
 	}
 	return cl.node(i), nil
 }
@@ -202,5 +203,5 @@ func (cl *devCluster) pick(name string) (devNode, error) {
 			return n, nil
 		}
 	}
-	return devNode{}, fmt.Errorf("no node of the development cluster in %s runs: start it with `hive dev start`", cl.dir)
+	return devNode{}, fmt.Errorf("the development cluster in %s is not running: start it with `hive dev start`", cl.dir)
 }

@@ -20,14 +20,16 @@ type devLogsOptions struct {
 func devLogsCommand() *cli.Command {
 	var o devLogsOptions
 	return &cli.Command{
-		Name: "logs", Usage: "show the log of a node, or of all", ArgsUsage: "[NODE]",
+		Name: "logs", Usage: "show the logs of one node or all nodes", ArgsUsage: "[NODE]",
 		Description: `Examples:
   hive dev logs node2
   hive dev logs -f
   hive dev logs --lines 0 node1`,
 		Flags: []cli.Flag{devDirFlag(&o.dir),
-			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "go on with what comes, until Ctrl-C", Destination: &o.follow},
-			&cli.IntFlag{Name: "lines", Aliases: []string{"n"}, Value: 50, Usage: "at most the last `N` lines of each node, 0 for all", Destination: &o.lines},
+			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "follow the logs until interrupted",
+				Destination: &o.follow},
+			&cli.IntFlag{Name: "lines",
+				Aliases: []string{"n"}, Value: 50, Usage: "show the last `N` lines per node, or 0 for all", Destination: &o.lines},
 		},
 		Action: func(c *cli.Context) error { return runDevLogs(c, o) },
 	}
@@ -38,7 +40,7 @@ func runDevLogs(c *cli.Context, o devLogsOptions) error {
 		return err
 	}
 	if o.lines < 0 {
-		return usagef("--lines %d: give 0 or more", o.lines)
+		return usagef("invalid --lines %d: expected 0 or more", o.lines)
 	}
 	cl, err := loadDev(o.dir)
 	if err != nil {

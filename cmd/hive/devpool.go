@@ -48,8 +48,8 @@ func (cl *devCluster) addPool(ctx context.Context, d *daemon) (reason string, er
 		return "", err
 	}
 	if closed := (admin.Setting{Key: "compat.closed-default-vpc", Value: "true"}); slices.Contains(settings.Values, closed) {
-		return fmt.Sprintf("default VPCs are closed, as in version 0.1.0. To open them, run "+
-			"`hive cluster settings --hive-dir %s %s=false`, then `hive dev start`", shellQuote(d.dir), closed.Key), nil
+		return fmt.Sprintf("default VPCs have no internet gateway, as in version 0.1.0. To add one, "+
+			"run `hive cluster settings --hive-dir %s %s=false`, then `hive dev start`", shellQuote(d.dir), closed.Key), nil
 	}
 	taken, err := takenRanges()
 	if err != nil {
@@ -57,7 +57,7 @@ func (cl *devCluster) addPool(ctx context.Context, d *daemon) (reason string, er
 	}
 	i := slices.IndexFunc(devPools, func(p netip.Prefix) bool { return !slices.ContainsFunc(taken, p.Overlaps) })
 	if i < 0 {
-		return "this machine uses all ranges for documentation: add one with `hive network pool add`", nil
+		return "all documentation address ranges are in use on this host: add a range with `hive network pool add`", nil
 	}
 	var made admin.AddressPool
 	if err := d.client.Do(ctx, "POST", poolsPath, admin.AddressPool{Range: devPools[i].String()}, &made); err != nil {

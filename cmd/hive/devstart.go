@@ -32,9 +32,9 @@ type devStartOptions struct {
 func devStartCommand() *cli.Command {
 	var o devStartOptions
 	return &cli.Command{
-		Name: "start", Usage: "start a cluster, or the stopped nodes of the one that is there",
-		Description: `Formed by the same init and join as a cluster of machines. Started again on the same
-directory, it has the same data. Ctrl-C leaves the nodes running.
+		Name: "start", Usage: "create a development cluster, or start its stopped nodes",
+		Description: `The cluster is formed with init and join, like a production cluster. Restarting it in the same
+directory keeps its data. Ctrl-C leaves the nodes running.
 
 Examples:
   hive dev start
@@ -42,12 +42,13 @@ Examples:
   hive dev start --access-key AKIAEXAMPLE123456789 --secret-key SECRET --account 123456789012`,
 		Flags: []cli.Flag{
 			devDirFlag(&o.dir),
-			&cli.IntFlag{Name: "nodes", Value: 3, Usage: "`N` nodes", Destination: &o.nodes},
+			&cli.IntFlag{Name: "nodes", Value: 3, Usage: "`NUMBER` of nodes", Destination: &o.nodes},
 			&cli.IntFlag{Name: "zones", Value: 3, Usage: "spread the nodes over `N` availability zones, 1 to 3", Destination: &o.zones},
 			&cli.StringFlag{Name: "region", Value: "ap-southeast-2", Usage: "`REGION` of the cluster", Destination: &o.region},
-			&cli.StringFlag{Name: "access-key", Usage: "root `ACCESS_KEY_ID` (default: drawn)", Destination: &o.accessKey},
-			&cli.StringFlag{Name: "secret-key", EnvVars: []string{"HIVE_SECRET_KEY"}, Usage: "root `SECRET_ACCESS_KEY` (default: drawn)", Destination: &o.secretKey},
-			&cli.StringFlag{Name: "account", Usage: "`ACCOUNT_ID`, 12 digits (default: drawn)", Destination: &o.account},
+			&cli.StringFlag{Name: "access-key", Usage: "root `ACCESS_KEY_ID` (default: random)", Destination: &o.accessKey},
+			&cli.StringFlag{Name: "secret-key", EnvVars: []string{"HIVE_SECRET_KEY"},
+				Usage: "root `SECRET_ACCESS_KEY` (default: random)", Destination: &o.secretKey},
+			&cli.StringFlag{Name: "account", Usage: "`ACCOUNT_ID`, 12 digits (default: random)", Destination: &o.account},
 			timeoutFlag(&o.timeout, time.Minute),
 		},
 		Action: func(c *cli.Context) error { return runDevStart(c, o) },
@@ -74,7 +75,8 @@ func runDevStart(c *cli.Context, o devStartOptions) error {
 	err = start.run(ctx)
 	switch {
 	case c.Context.Err() != nil:
-		return fmt.Errorf("interrupted: the nodes that were started go on; `hive dev start` goes on from here, `hive dev stop` stops them")
+		return fmt.Errorf("interrupted: started nodes keep running; resume with `hive dev start`, " +
+			"or stop them with `hive dev stop`")
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("the cluster is not ready after %v: see `hive dev status` and `hive dev logs`, or wait longer with --timeout", o.timeout)
 	case err != nil:
@@ -88,9 +90,9 @@ func runDevStart(c *cli.Context, o devStartOptions) error {
 	return out.answer(answer, func(w io.Writer) {
 		fmt.Fprintf(w, "%s ready in %.1f s, in %s\n", words.Plural(len(nodes), "node"), time.Since(began).Seconds(), cl.dir)
 		if start.noPool != "" {
-			fmt.Fprintf(w, "Instances get no public addresses: %s\n", start.noPool)
+			fmt.Fprintf(w, "Public IP addresses are unavailable: %s\n", start.noPool)
 		} else {
-			fmt.Fprintf(w, "Instances get public addresses of %s, which this machine reaches.\n", cl.Pool)
+			fmt.Fprintf(w, "Instances get public IP addresses from %s, reachable from this host.\n", cl.Pool)
 		}
 		fmt.Fprintln(w)
 		dir := ""
@@ -100,7 +102,7 @@ func runDevStart(c *cli.Context, o devStartOptions) error {
 		fmt.Fprintf(w, `Use it:
   eval "$(hive dev env%[1]s)"
   hive aws%[1]s s3 mb s3://first
-Look at it:
+Check its status:
   hive dev status%[1]s
   hive status --hive-dir %[2]s
 Stop it:
@@ -113,10 +115,10 @@ Stop it:
 // cluster.
 func openDev(c *cli.Context, o devStartOptions) (*devCluster, error) {
 	if o.nodes < 1 || o.nodes > maxDevNodes {
-		return nil, usagef("--nodes %d: give 1 to %d", o.nodes, maxDevNodes)
+		return nil, usagef("invalid --nodes %d: expected 1 to %d", o.nodes, maxDevNodes)
 	}
 	if o.zones < 1 || o.zones > maxDevZones {
-		return nil, usagef("--zones %d: give 1 to %d", o.zones, maxDevZones)
+		return nil, usagef("invalid --zones %d: expected 1 to %d", o.zones, maxDevZones)
 	}
 	cl, err := loadDev(o.dir)
 	if errors.Is(err, errNoDev) {
@@ -135,7 +137,8 @@ func openDev(c *cli.Context, o devStartOptions) (*devCluster, error) {
 		return nil, err
 	}
 	if c.IsSet("nodes") && o.nodes != cl.Nodes || c.IsSet("region") && o.region != cl.Region || c.IsSet("zones") && o.zones != cl.Zones {
-		return nil, fmt.Errorf("%s holds a cluster of %s in %s: start it without --nodes, --zones and --region, remove it with `hive dev stop --delete`, or choose another --dir",
+		return nil, fmt.Errorf("%s already contains a cluster of %s in %s: start it without --nodes, "+
+			"--zones and --region, remove it with `hive dev stop --delete`, or choose another --dir",
 			cl.dir, words.Plural(cl.Nodes, "node"), cl.Region)
 	}
 	return cl, nil
@@ -159,7 +162,7 @@ func (s *devStart) run(ctx context.Context) error {
 	if s.host, err = node.HostLimits(); err != nil {
 		return err
 	}
-	s.bar.show(0, "making %s", first.name)
+	s.bar.show(0, "initializing %s", first.name)
 	made, err := node.Init(node.InitOptions{
 		Dir: first.dir, Name: first.name, Region: s.cl.Region, Zone: s.cl.zone(first), Nodes: s.cl.Nodes,
 		Bind: first.ip, AlsoBind: devAlso, Advertise: first.ip,
@@ -194,7 +197,7 @@ func (s *devStart) run(ctx context.Context) error {
 		return err
 	}
 	if !formed {
-		s.bar.show(s.cl.Nodes, "choosing the voters")
+		s.bar.show(s.cl.Nodes, "selecting voters")
 		if err := s.awaitVoters(ctx, daemons[0]); err != nil {
 			return err
 		}
@@ -246,7 +249,8 @@ func (s *devStart) join(ctx context.Context, first *daemon, n devNode, token str
 // startDevNode starts a node's process unless it is running.
 func startDevNode(n devNode) (*daemon, error) {
 	if !n.made() {
-		return nil, fmt.Errorf("%s is not there any more, and the cluster has formed: remove the rest with `hive dev stop --delete` and start again", filepath.Join(n.dir, "node.json"))
+		return nil, fmt.Errorf("%s is missing from a formed cluster: run `hive dev stop --delete` and start again",
+			filepath.Join(n.dir, "node.json"))
 	}
 	pid, err := daemonPID(n.dir)
 	if err != nil {
@@ -319,7 +323,7 @@ func devStartNodeCommand() *cli.Command {
 	var o devOptions
 	return &cli.Command{
 		Name: "start-node", Usage: "start a node that was killed or stopped", ArgsUsage: "NODE",
-		Description: `What it missed is handed over to it by the others without being asked.
+		Description: `The node catches up with the other nodes automatically.
 
 Examples:
   hive dev start-node node3`,
@@ -346,14 +350,15 @@ func runDevStartNode(c *cli.Context, o devOptions) error {
 	if err := d.await(ctx, answers); err != nil {
 		return err
 	}
-	bar.show(0, "waiting until %s serves", n.name)
+	bar.show(0, "waiting for %s to become ready", n.name)
 	err = d.await(ctx, func(s admin.Status) bool { return slices.Contains(s.Serving, "api") })
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%s runs, but does not serve after %v: see `hive status --hive-dir %s`", n.name, o.timeout, n.dir)
+		return fmt.Errorf("%s is running but not ready after %v: see `hive status --hive-dir %s`", n.name, o.timeout, n.dir)
 	}
 	if err != nil {
 		return err
 	}
 	bar.close()
-	return out.answer(map[string]string{"node": n.name, "state": "serving"}, func(w io.Writer) { fmt.Fprintf(w, "%s serves\n", n.name) })
+	return out.answer(map[string]string{"node": n.name, "state": "serving"},
+		func(w io.Writer) { fmt.Fprintf(w, "%s is ready\n", n.name) })
 }

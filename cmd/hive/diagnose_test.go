@@ -172,7 +172,7 @@ func TestErrorsAreJSONWhenAskedFor(t *testing.T) {
 	if code := run(t.Context(), strings.Fields("hive nosuch --output json"), nil, &out, &err); code != exitUsage {
 		t.Errorf("exit code %d", code)
 	}
-	if got := err.String(); !strings.HasPrefix(got, `{"error":"there is no command`) || strings.Count(got, "\n") != 1 {
+	if got := err.String(); !strings.HasPrefix(got, `{"error":"unknown command`) || strings.Count(got, "\n") != 1 {
 		t.Errorf("stderr %q", got)
 	}
 }

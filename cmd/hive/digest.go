@@ -16,11 +16,11 @@ type digestOptions struct{ dir string }
 func clusterCommand() *cli.Command {
 	var o digestOptions
 	return &cli.Command{
-		Name: "cluster", Category: categoryLook, Usage: "compare the nodes with one another; the settings of all",
+		Name: "cluster", Category: categoryCluster, Usage: "manage cluster settings and check consistency",
 		Subcommands: []*cli.Command{{
 			Name: "digest", Usage: "compare the state of every Raft group on all nodes",
-			Description: `Every node sums up its state of every group at the same index; equal sums are equal states.
-Exit code 1 when they differ or a node does not answer.
+			Description: `Every node hashes its state of each Raft group at the same index. Exits with status 1 if the
+digests differ or a node does not respond.
 
 Examples:
   hive cluster digest
@@ -62,7 +62,7 @@ func runDigest(c *cli.Context, o digestOptions) error {
 // judge compares the digests of each group. Digests of different log indexes cannot be compared.
 func judge(rows []admin.Digest) error {
 	if len(rows) == 0 {
-		return errors.New("no node answered with a digest: look at `hive status`")
+		return errors.New("no node returned a digest: see `hive status`")
 	}
 	first := map[fsm.GroupID]admin.Digest{}
 	var wrong []error
@@ -74,9 +74,11 @@ func judge(rows []admin.Digest) error {
 		case !seen:
 			first[d.Group] = d
 		case d.Index != ref.Index:
-			wrong = append(wrong, fmt.Errorf("%s: %s is at index %d and %s at %d: run it again when the cluster is quiet", d.Group, ref.Node, ref.Index, d.Node, d.Index))
+			wrong = append(wrong, fmt.Errorf("%s: %s is at index %d and %s at %d: try again when the cluster is idle",
+				d.Group, ref.Node, ref.Index, d.Node, d.Index))
 		case d.Sum != ref.Sum:
-			wrong = append(wrong, fmt.Errorf("%s: the states of %s and %s differ at index %d: keep both directories and report it", d.Group, ref.Node, d.Node, d.Index))
+			wrong = append(wrong, fmt.Errorf("%s: the states of %s and %s differ at index %d: "+
+				"keep both data directories and report a bug", d.Group, ref.Node, d.Node, d.Index))
 		}
 	}
 	return errors.Join(wrong...)

@@ -16,7 +16,7 @@ const homeDir = "~/hive"
 // dirFlag is the flag for the directory of a node that is there.
 func dirFlag(dest *string) cli.Flag {
 	f := newDirFlag(dest)
-	f.DefaultText = homeDir + ", else " + serviceDir
+	f.DefaultText = homeDir + ", otherwise " + serviceDir
 	return f
 }
 
@@ -24,7 +24,7 @@ func dirFlag(dest *string) cli.Flag {
 func newDirFlag(dest *string) *cli.StringFlag {
 	return &cli.StringFlag{
 		Name: "hive-dir", Aliases: []string{"data-dir"}, EnvVars: []string{"HIVE_DIR"}, Value: homeDir,
-		Usage: "`DIR` of the node", Destination: dest,
+		Usage: "the node's data directory `DIR`", Destination: dest,
 	}
 }
 
@@ -44,12 +44,12 @@ func resolveDir(dir string) (string, error) {
 // absoluteDir returns the absolute path of a directory. A leading ~ is the home directory.
 func absoluteDir(dir string) (string, error) {
 	if dir == "" {
-		return "", errors.New("the directory's name is empty: give one with --hive-dir")
+		return "", errors.New("the data directory path is empty: specify it with --hive-dir")
 	}
 	if rest, home := strings.CutPrefix(dir, "~"); home && (rest == "" || rest[0] == '/') {
 		h, err := os.UserHomeDir()
 		if err != nil {
-			return "", fmt.Errorf("%s: %w: give the directory with --hive-dir", dir, err)
+			return "", fmt.Errorf("%s: %w: specify the data directory with --hive-dir", dir, err)
 		}
 		dir = filepath.Join(h, rest)
 	}

@@ -17,7 +17,7 @@ const disksPath = "/v1/disks"
 
 func diskCommand() *cli.Command {
 	return &cli.Command{
-		Name: "disk", Category: categoryChange, Usage: "list the disks of this node, add one, remove one",
+		Name: "disk", Category: categoryStorage, Usage: "manage this node's disks",
 		Subcommands: []*cli.Command{diskListCommand(), diskAddCommand(), diskRemoveCommand()},
 	}
 }
@@ -36,7 +36,7 @@ func diskDirs(c *cli.Context) (out []string, err error) {
 func diskListCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "list", Usage: "list the disks on which this node keeps shards of objects",
+		Name: "list", Usage: "list this node's data disks",
 		Description: `Examples:
   hive disk list
   hive disk list --output json`,
@@ -57,8 +57,9 @@ func diskListCommand() *cli.Command {
 func diskAddCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "add", Usage: "use a further disk, or one again that was lost or replaced", ArgsUsage: "DIRECTORY",
-		Description: `DIRECTORY is where the disk is mounted. New shards go to the disks with the most room.
+		Name: "add", Usage: "add a disk, or return a lost or replaced disk to service", ArgsUsage: "DIRECTORY",
+		Description: `DIRECTORY is the disk's mount point. New shards are written to the disks with the most free
+space.
 
 Examples:
   hive disk add /mnt/c`,
@@ -76,7 +77,8 @@ Examples:
 				return err
 			}
 			if slices.ContainsFunc(disks, func(d admin.NodeDisk) bool { return d.Dir == disk && d.Shared }) {
-				outputOf(c).say("%s is on the same file system as another disk of this node: it adds no room, and both are lost together.", disk)
+				outputOf(c).say("%s is on the same file system as another disk of this node: it adds no capacity or redundancy.",
+					disk)
 			}
 			return answerDisks(c, disks)
 		},
@@ -87,14 +89,15 @@ func diskRemoveCommand() *cli.Command {
 	var dir string
 	var yes, detach bool
 	return &cli.Command{
-		Name: "remove", Usage: "move the shards of a disk to the other disks, and stop using it", ArgsUsage: "DIRECTORY",
-		Description: `Objects can be read and written meanwhile. Ctrl-C ends the waiting only: the disk is emptied all the same, and the
-same command again shows how far it is.
+		Name: "remove", Usage: "move a disk's shards to the other disks and remove it", ArgsUsage: "DIRECTORY",
+		Description: `Objects remain readable and writable. After Ctrl-C, the removal continues in the background; run
+the command again to see its progress.
 
 Examples:
   hive disk remove /mnt/a
   hive disk remove /mnt/a --yes --detach`,
-		Flags: []cli.Flag{dirFlag(&dir), yesFlag(&yes), &cli.BoolFlag{Name: "detach", Usage: "do not wait until the disk is empty", Destination: &detach}},
+		Flags: []cli.Flag{dirFlag(&dir), yesFlag(&yes),
+			&cli.BoolFlag{Name: "detach", Usage: "do not wait until the disk is empty", Destination: &detach}},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err
@@ -125,7 +128,8 @@ func removeDisk(c *cli.Context, dir string, ch admin.DiskChange, yes, detach boo
 	out := outputOf(c)
 	before, _ := find()
 	if before.State != admin.DiskLeaving {
-		out.say("%s of shards go from %s to the other disks of this node. Then hive no longer uses it.", words.Size(before.Shards), ch.Dir)
+		out.say("%s of shards will move from %s to this node's other disks. The disk will then be removed.",
+			words.Size(before.Shards), ch.Dir)
 		if err := confirm(c, yes); err != nil {
 			return err
 		}
@@ -139,7 +143,7 @@ func removeDisk(c *cli.Context, dir string, ch admin.DiskChange, yes, detach boo
 		bar.show(int(100*(before.Shards-d.Shards)/max(1, before.Shards)), "%s left on %s", words.Size(d.Shards), ch.Dir)
 		select {
 		case <-c.Context.Done():
-			return errors.New("interrupted: the disk is emptied all the same; the same command again shows how far it is")
+			return errors.New("interrupted: the removal continues in the background; run the command again to see its progress")
 		case <-time.After(300 * time.Millisecond):
 		}
 		if err := ask(c, dir, "GET", disksPath, nil, &disks); err != nil {

@@ -25,17 +25,19 @@ import (
 func doctorCommand() *cli.Command {
 	var dir, bind string
 	return &cli.Command{
-		Name: "doctor", Category: categoryLook, Usage: "examine this machine: what keeps a node from working, and what it lacks",
-		Description: `Works before there is a node and beside a running one. It looks at this machine only, and asks no other
-daemon than this machine's. What is wrong with the cluster, ` + "`hive status`" + ` tells. The exit code is 1 when a node does not
-work here.
+		Name: "doctor", Category: categoryCluster, Usage: "check that this host meets the requirements of a node",
+		Description: `Run it before creating a node or while one is running. It checks only this host and its daemon;
+for cluster problems, see "hive status". Exits with status 1 if a node cannot run on this host.
 
 Examples:
   hive doctor
   hive doctor --hive-dir /srv/hive --output json`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "hive-dir", Aliases: []string{"data-dir"}, EnvVars: []string{"HIVE_DIR"}, Usage: "`DIR` of the node, there or to be made", DefaultText: "the one that is there, else " + serviceDir, Destination: &dir},
-			&cli.StringFlag{Name: "bind", Usage: "`IP` of the ports (default: the node's, else all)", Destination: &bind},
+			&cli.StringFlag{Name: "hive-dir",
+				Aliases: []string{"data-dir"}, EnvVars: []string{"HIVE_DIR"}, Usage: "existing or planned data directory `DIR`",
+				DefaultText: "the existing directory, otherwise " + serviceDir, Destination: &dir},
+			&cli.StringFlag{Name: "bind", Usage: "`IP` address to check ports on (default: the node's, otherwise all)",
+				Destination: &bind},
 		},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
@@ -76,7 +78,7 @@ func newPatient(dir, bind string) (p patient, err error) {
 	}
 	if bind != "" {
 		if p.cfg.Bind = bind; net.ParseIP(bind) == nil {
-			return p, usagef("--bind %q: give an IP address", bind)
+			return p, usagef("invalid --bind %q: expected an IP address", bind)
 		}
 	}
 	return p, err
@@ -93,7 +95,7 @@ func runDoctor(c *cli.Context, dir, bind string) error {
 		Dirs: p.disks(), Daemon: p.daemon, Guests: slices.Contains(p.cfg.Caps, cluster.CapEC2) && slices.Contains(p.cfg.Caps, cluster.CapVPC), Emulate: p.cfg.Emulate,
 		GPUs: p.cfg.GPUs.Addresses(),
 	}
-	found := doctor.Examine(c.Context, host, func(step string) { bar.show(0, "looking at %s", step) })
+	found := doctor.Examine(c.Context, host, func(step string) { bar.show(0, "checking %s", step) })
 	found = append(found, p.ports()...)
 	found = append(found, p.secrets()...)
 	if p.daemon != 0 {
@@ -113,7 +115,7 @@ func runDoctor(c *cli.Context, dir, bind string) error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("a node does not work here: %s", words.Plural(bad, "problem"))
+		return fmt.Errorf("a node cannot run on this host: %s", words.Plural(bad, "problem"))
 	}
 	return nil
 }
@@ -143,7 +145,8 @@ func (p patient) disks() []string {
 // ports finds out who holds the ports of a node that does not run.
 func (p patient) ports() []doctor.Finding {
 	if p.daemon != 0 {
-		return []doctor.Finding{{Check: "ports", Grade: doctor.OK, What: fmt.Sprintf("the node's daemon runs (process %d) and has its ports", p.daemon)}}
+		return []doctor.Finding{{Check: "ports",
+			Grade: doctor.OK, What: fmt.Sprintf("in use by the node's daemon (process %d)", p.daemon)}}
 	}
 	held := map[string][]string{} // by the process that holds them
 	var out []doctor.Finding
@@ -157,17 +160,20 @@ func (p patient) ports() []doctor.Finding {
 			owner := portOwner(p.cfg.Bind, port)
 			held[owner] = append(held[owner], port)
 		case err != nil:
-			return []doctor.Finding{{Check: "ports", Grade: doctor.Problem, What: "port " + port + " cannot be opened: " + err.Error(), Costs: "The node does not start.", Do: "Give it an address that this machine has: `hive config bind=IP`."}}
+			return []doctor.Finding{{Check: "ports",
+				Grade: doctor.Problem, What: "port " + port + " cannot be opened: " + err.Error(), Costs: "The node cannot start.",
+				Do: "Bind it to an address of this host: `hive config bind=IP`."}}
 		}
 	}
 	for _, owner := range slices.Sorted(maps.Keys(held)) {
 		out = append(out, doctor.Finding{
-			Check: "ports", Grade: doctor.Problem, What: "TCP " + strings.Join(held[owner], ", ") + " in use" + owner, Costs: "The node does not start.",
-			Do: "End that first, or give the node an address of its own: `hive config bind=IP`, or --bind of `hive setup`.",
+			Check: "ports", Grade: doctor.Problem, What: "TCP " + strings.Join(held[owner], ", ") + " in use" + owner,
+			Costs: "The node cannot start.",
+			Do:    "Stop that process, or bind the node to another address: `hive config bind=IP` or `hive setup --bind IP`.",
 		})
 	}
 	if len(out) == 0 {
-		out = append(out, doctor.Finding{Check: "ports", Grade: doctor.OK, What: "those of a node are free"})
+		out = append(out, doctor.Finding{Check: "ports", Grade: doctor.OK, What: "all required ports are free"})
 	}
 	return out
 }
@@ -181,12 +187,16 @@ func (p patient) secrets() (out []doctor.Finding) {
 		info, err := os.Stat(filepath.Join(p.dir, name))
 		if err == nil && info.Mode().Perm()&0o077 != 0 {
 			path := filepath.Join(p.dir, name)
-			out = append(out, doctor.Finding{Check: "secrets", Grade: doctor.Warning, What: "other users of this machine may read " + path, Costs: "It opens the cluster to them.", Do: "chmod 600 " + path})
+			out = append(out, doctor.Finding{Check: "secrets",
+				Grade: doctor.Warning, What: "other users of this host can read " + path,
+				Costs: "They can gain access to the cluster.", Do: "chmod 600 " + path})
 		}
 	}
 	if ip := net.ParseIP(p.cfg.Advertise); p.cfg.Bind == "" && ip != nil && ip.IsGlobalUnicast() && !ip.IsPrivate() {
-		out = append(out, doctor.Finding{Check: "address", Grade: doctor.Warning, What: "the node opens its ports on all addresses, and " + p.cfg.Advertise + " is a public one",
-			Costs: "Anybody can try the ports that are meant for the other nodes.", Do: "Close all but 9999, 9001 and 9002 in a firewall, or bind the node to a private address: `hive config bind=IP`."})
+		out = append(out, doctor.Finding{Check: "address",
+			Grade: doctor.Warning, What: "the node listens on all addresses, and " + p.cfg.Advertise + " is public",
+			Costs: "The cluster's internal ports are exposed to the internet.", Do: "Block all ports except 9999, " +
+				"9001 and 9002 in a firewall, or bind the node to a private address: `hive config bind=IP`."})
 	}
 	return out
 }
@@ -201,30 +211,38 @@ func (p patient) askDaemon(c *cli.Context) (out []doctor.Finding) {
 	}
 	var s admin.Status
 	if err := ask(c, p.dir, "GET", "/v1/status", nil, &s); err != nil {
-		add("daemon", "process "+fmt.Sprint(p.daemon)+" does not answer: "+err.Error(), "The cluster does without this node.", "Wait if it has just started. Else read its log, and start it again.")
+		add("daemon", "process "+fmt.Sprint(p.daemon)+" is not responding: "+err.Error(),
+			"This node is unavailable to the cluster.", "If it has just started, wait. Otherwise check its log and restart it.")
 		return out
 	}
 	if s.Version != node.Version {
-		add("version", "the daemon is hive "+s.Version+", and this program "+node.Version, "The new version is not in force.", "Start the daemon again, one node after the other.")
+		add("version", "the daemon runs hive "+s.Version+", but this binary is "+node.Version,
+			"The installed version is not in use.", "Restart the daemons, one node at a time.")
 	}
 	if _, err := os.Stat("/run/systemd/system"); err == nil && !supervised(p.daemon) {
-		add("service", "the daemon was started by hand", "It does not come back when this machine restarts.", "Let hive.service run it: docs/install.md says how, for any directory.")
+		add("service", "the daemon was started manually", "It will not start after a reboot.",
+			"Run it with hive.service: see docs/install.md.")
 	}
 	var clock admin.Clock
 	if err := ask(c, p.dir, "GET", "/v1/clock", nil, &clock); err != nil {
-		add("clock", "could not be compared with the other nodes: "+err.Error(), "It may be wrong.", "Try again when the cluster has a leader.")
+		add("clock", "could not be compared with the other nodes: "+err.Error(), "The clock may be wrong.",
+			"Try again when the cluster has a leader.")
 	} else if ahead := time.Duration(clock.Ahead) * time.Millisecond; ahead.Abs() > farAhead {
-		add("clock", fmt.Sprintf("it is %v ahead of the other nodes'", ahead.Round(time.Second)), "Clients are refused from 5 minutes on.", "Set it: `timedatectl set-ntp true`.")
+		add("clock", fmt.Sprintf("%v ahead of the other nodes", ahead.Round(time.Second)),
+			"Requests are rejected once the skew reaches 5 minutes.", "Enable time synchronization: `timedatectl set-ntp true`.")
 	} else {
-		out = append(out, doctor.Finding{Check: "clock", Grade: doctor.OK, What: fmt.Sprintf("%v off the time of most nodes", ahead.Abs())})
+		out = append(out, doctor.Finding{Check: "clock",
+			Grade: doctor.OK, What: fmt.Sprintf("%v offset from the cluster time", ahead.Abs())})
 	}
 	var settings admin.Settings
 	if err := ask(c, p.dir, "GET", "/v1/settings", nil, &settings); err != nil {
-		add("settings", "could not be read: "+err.Error(), "Risky ones are not known.", "Try again when the cluster has a leader.")
+		add("settings", "could not be read: "+err.Error(), "Unsafe settings cannot be detected.",
+			"Try again when the cluster has a leader.")
 	}
 	for _, x := range settings.Values {
 		if x.Key == "s3.day" && x.Value != "" {
-			add("settings", "a day of the lifecycle rules of buckets takes "+x.Value, "Objects expire early. The setting is for tests.", "hive cluster settings s3.day=")
+			add("settings", "a day in S3 lifecycle rules is set to "+x.Value,
+				"Objects expire early. The setting is for testing only.", "hive cluster settings s3.day=")
 		}
 	}
 	return out

@@ -30,22 +30,24 @@ type drainOptions struct {
 func nodeDrainCommand() *cli.Command {
 	var o drainOptions
 	return &cli.Command{
-		Name: "drain", Usage: "empty a node before it is removed or serviced", ArgsUsage: "NODE",
-		Description: `Its instances move to other nodes while they run. Those that cannot are listed with the reason. The other
-nodes take over its objects, its copies of volumes' logs, its leaderships and its votes, and it gets no new
-instances. Objects and volumes stay readable and writable.
+		Name: "drain", Usage: "drain a node for maintenance or removal", ArgsUsage: "NODE",
+		Description: `Cordons the node and live-migrates its instances. Instances that cannot migrate are listed with
+the reason. Other nodes take over its shards, volume log replicas, Raft leaderships and votes.
+Objects and volumes remain readable and writable.
 
-The command waits until that is done. If you interrupt it, the nodes go on; repeat it to see the progress.
-hive node undrain takes it back.
+The command waits for the drain to finish. If you interrupt it, the drain continues; run it
+again to see the progress. Undo with hive node undrain.
 
 Examples:
   hive node drain node3
   hive node drain node3 --instances-only    before you reboot the host
   hive node drain node3 --stop --yes --no-wait`,
 		Flags: []cli.Flag{dirFlag(&o.dir), yesFlag(&o.yes),
-			&cli.BoolFlag{Name: "instances-only", Usage: "leave everything else there, for the node is away for minutes only", Destination: &o.only},
-			&cli.BoolFlag{Name: "stop", Usage: "shut down instances that cannot move while they run, and start them on other nodes", Destination: &o.stop},
-			&cli.BoolFlag{Name: "no-wait", Usage: "return at once", Destination: &o.noWait}},
+			&cli.BoolFlag{Name: "instances-only", Usage: "migrate only the instances, for short maintenance",
+				Destination: &o.only},
+			&cli.BoolFlag{Name: "stop", Usage: "stop instances that cannot be live-migrated and start them on other nodes",
+				Destination: &o.stop},
+			&cli.BoolFlag{Name: "no-wait", Usage: "do not wait for completion", Destination: &o.noWait}},
 		Action: func(c *cli.Context) error { return runDrain(c, o) },
 	}
 }
@@ -53,8 +55,9 @@ Examples:
 func nodeUndrainCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "undrain", Usage: "use a drained node again", ArgsUsage: "NODE",
-		Description: `Objects are spread over it again, and it can get votes, instances and volumes' logs.
+		Name: "undrain", Usage: "return a drained node to service", ArgsUsage: "NODE",
+		Description: `Objects are rebalanced onto the node, and it becomes eligible for Raft votes, instances and
+volume log replicas.
 
 Examples:
   hive node undrain node3`,
@@ -67,7 +70,7 @@ Examples:
 			if err := ask(c, dir, "POST", drainPath, admin.DrainChange{Node: nodeID(c.Args().First()), Undo: true}, &now); err != nil {
 				return err
 			}
-			return outputOf(c).answer(now, func(w io.Writer) { fmt.Fprintf(w, "%s is in use again\n", now.Node) })
+			return outputOf(c).answer(now, func(w io.Writer) { fmt.Fprintf(w, "%s is back in service\n", now.Node) })
 		},
 	}
 }
@@ -105,11 +108,12 @@ func runDrain(c *cli.Context, o drainOptions) error {
 	err = out.answer(now, func(w io.Writer) {
 		switch {
 		case now.State == admin.DrainDone && now.Only:
-			fmt.Fprintf(w, "%s runs no instances: you can reboot it, and then use `hive node undrain %s`\n", now.Node, now.Node)
+			fmt.Fprintf(w, "%s has no running instances: you can reboot it, and then run `hive node undrain %s`\n",
+				now.Node, now.Node)
 		case now.State == admin.DrainDone:
-			fmt.Fprintf(w, "%s is drained: `hive node remove %s` loses nothing\n", now.Node, now.Node)
+			fmt.Fprintf(w, "%s is drained: it is safe to run `hive node remove %s`\n", now.Node, now.Node)
 		case now.State == admin.DrainHeld:
-			fmt.Fprintf(w, "%s keeps nothing but what its instances use\n", now.Node)
+			fmt.Fprintf(w, "%s stores only the data that its instances use\n", now.Node)
 		default:
 			fmt.Fprintf(w, "%s\n", drainLeft(now))
 		}
@@ -147,7 +151,8 @@ func awaitDrain(c *cli.Context, o drainOptions, now admin.Drain) (admin.Drain, e
 		select {
 		case <-look.C:
 		case <-c.Context.Done():
-			return now, errors.New("interrupted: the nodes go on; repeat the command to see the progress, or take it back with hive node undrain")
+			return now, errors.New("interrupted: the drain continues; run the command again to see its progress, " +
+				"or undo it with `hive node undrain`")
 		}
 		next, err := drainOf(c, o, now.Node)
 		if err != nil {
@@ -162,15 +167,10 @@ func drainLeft(d admin.Drain) string {
 	if d.Only {
 		return fmt.Sprintf("%s has %s", d.Node, words.Plural(len(d.Instances), "instance"))
 	}
-	return fmt.Sprintf("%s has %s, %s for objects and %s of volumes' logs; it leads %s and votes in %s", d.Node, words.Plural(len(d.Instances), "instance"),
-		words.Plural(d.Places, "place"), copies(d.LogCopies), words.Listed(d.Leads), words.Listed(d.Votes))
-}
-
-func copies(n int) string {
-	if n == 1 {
-		return "1 copy"
-	}
-	return fmt.Sprintf("%d copies", n)
+	return fmt.Sprintf("%s has %s, %s and %s; it leads %s and votes in %s",
+		d.Node, words.Plural(len(d.Instances), "instance"),
+		words.Plural(d.Places, "shard slot"), words.Plural(d.LogCopies, "log replica"), words.Listed(d.Leads),
+		words.Listed(d.Votes))
 }
 
 // sayInstances lists what keeps the node from being empty.
@@ -181,14 +181,15 @@ func sayInstances(out output, d admin.Drain) {
 			name = " (" + i.Name + ")"
 		}
 		if i.Why == "" {
-			out.say("instance %s%s of account %s runs there, and moves to another node", i.ID, name, i.Account)
+			out.say("instance %s%s of account %s will be migrated to another node", i.ID, name, i.Account)
 		} else {
-			out.say("instance %s%s of account %s stays: %s. With --stop it is shut down, and starts on another node", i.ID, name, i.Account, i.Why)
+			out.say("instance %s%s of account %s cannot be migrated: %s. Use --stop to restart it on another node",
+				i.ID, name, i.Account, i.Why)
 		}
 	}
 	for _, v := range d.Volumes {
 		if len(d.Instances) == 0 {
-			out.say("volume %s is attached there: %s serves it until it is detached", v, d.Node)
+			out.say("volume %s is attached: %s serves it until it is detached", v, d.Node)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 func eventsCommand() *cli.Command {
 	return &cli.Command{
-		Name: "events", Category: categoryLook, Usage: "what has changed in the cluster, and who may hear of it",
+		Name: "events", Category: categoryCluster, Usage: "follow cluster events and manage subscriber credentials",
 		Subcommands: []*cli.Command{eventsTailCommand(), eventsCredentialsCommand()},
 	}
 }
@@ -29,11 +29,14 @@ type eventsTailOptions struct {
 func eventsTailCommand() *cli.Command {
 	var o eventsTailOptions
 	return &cli.Command{
-		Name: "tail", Usage: "show events, and follow those to come",
-		Description: `Events are read from the state of the node, so no NATS is needed. Each Raft group keeps its last 20,000. Without --from,
-those to come are shown.
-A filter is an EventBridge event pattern, or words of the subject hive.REGION.ACCOUNT.SERVICE.DETAIL-TYPE: * stands for
-one, > at the end for the rest, ** for any number. With --output json each line is an event.
+		Name: "tail", Usage: "show and follow events",
+		Description: `Events are read from the node's state, so NATS is not required. Each Raft group retains its last
+20,000 events. Without --from, only new events are shown. With --output json, each line is one
+event.
+
+A filter is an EventBridge event pattern or a subject of the form
+hive.REGION.ACCOUNT.SERVICE.DETAIL-TYPE, where * matches one token, ** any number of tokens, and
+a final > all remaining tokens.
 
 Examples:
   hive events tail
@@ -42,10 +45,11 @@ Examples:
   hive events tail --filter '{"source":["aws.s3"],"detail":{"object":{"key":[{"prefix":"photos/"}]}}}'`,
 		Flags: []cli.Flag{
 			dirFlag(&o.dir),
-			&cli.StringFlag{Name: "filter", Usage: "only events that match `PATTERN`", Destination: &o.filter},
-			&cli.Uint64Flag{Name: "from", Usage: "`INDEX` of each group's log to begin at", Destination: &o.from},
-			&cli.StringFlag{Name: "group", Usage: "only this `GROUP`: control, index-0, … (default: all)", Destination: &o.group},
-			&cli.BoolFlag{Name: "once", Usage: "end after the events that there are", Destination: &o.once},
+			&cli.StringFlag{Name: "filter", Usage: "show only events that match `PATTERN`", Destination: &o.filter},
+			&cli.Uint64Flag{Name: "from", Usage: "start at this `INDEX` of each group's log", Destination: &o.from},
+			&cli.StringFlag{Name: "group", Usage: "limit to this Raft `GROUP`: control, index-0, … (default: all)",
+				Destination: &o.group},
+			&cli.BoolFlag{Name: "once", Usage: "print the existing events and exit", Destination: &o.once},
 		},
 		Action: func(c *cli.Context) error { return runEventsTail(c, o) },
 	}
@@ -104,9 +108,10 @@ type eventsCredentialsOptions struct {
 func eventsCredentialsCommand() *cli.Command {
 	var o eventsCredentialsOptions
 	return &cli.Command{
-		Name: "credentials", Usage: "show how an account hears of its own events over NATS", ArgsUsage: "ACCOUNT",
-		Description: `They let a client subscribe to the account's events, and to nothing else. With --rotate there are new ones, and what is
-connected with the old ones ends. ACCOUNT is 12 digits, or the word cluster for the events of the cluster itself.
+		Name: "credentials", Usage: "show the NATS credentials for an account's events", ArgsUsage: "ACCOUNT",
+		Description: `The credentials only allow subscribing to the account's events. --rotate replaces them and
+disconnects clients that use the old ones. ACCOUNT is a 12-digit account ID, or "cluster" for
+cluster-level events.
 
 Examples:
   hive events credentials 123456789012
@@ -114,7 +119,7 @@ Examples:
   hive events credentials cluster`,
 		Flags: []cli.Flag{
 			dirFlag(&o.dir),
-			&cli.BoolFlag{Name: "rotate", Usage: "make new ones; the old ones end", Destination: &o.rotate},
+			&cli.BoolFlag{Name: "rotate", Usage: "create new credentials and revoke the old ones", Destination: &o.rotate},
 		},
 		Action: func(c *cli.Context) error { return runEventsCredentials(c, o) },
 	}
@@ -134,8 +139,9 @@ func runEventsCredentials(c *cli.Context, o eventsCredentialsOptions) error {
 		row(w, "user", got.User)
 		row(w, "password", got.Password)
 		row(w, "subject", got.Subject)
-		fmt.Fprintf(w, "\nThe servers are checked by this certificate:\n%s", got.CA)
-		fmt.Fprintf(w, "\nWith the nats CLI, the certificate in ca.pem:\n  nats sub '%s' --server %s --user %s --password '%s' --tlsca ca.pem\n",
+		fmt.Fprintf(w, "\nCA certificate of the servers:\n%s", got.CA)
+		fmt.Fprintf(w, "\nTo subscribe with the nats CLI, save the certificate as ca.pem and run:\n"+
+			"  nats sub '%s' --server %s --user %s --password '%s' --tlsca ca.pem\n",
 			got.Subject, strings.Join(got.URLs, ","), got.User, got.Password)
 	})
 }

@@ -18,7 +18,7 @@ import (
 // thread itself can change, enters the guest's cgroup and jail, and then replaces itself with QEMU.
 func execGuestCommand() *cli.Command {
 	return &cli.Command{
-		Name: "exec-guest", Hidden: true, SkipFlagParsing: true, Usage: "become a program with the kernel's usual timers, in a jail",
+		Name: "exec-guest", Hidden: true, SkipFlagParsing: true, Usage: "execute a command in a guest's sandbox",
 		Action: func(c *cli.Context) error {
 			words, err := cgroup.Enter(c.Args().Slice()) // first, for the jail does not show the host's cgroups
 			if err != nil {
@@ -29,7 +29,7 @@ func execGuestCommand() *cli.Command {
 				return err
 			}
 			if len(args) == 0 {
-				return usagef("exec-guest needs a program")
+				return usagef("exec-guest requires a command")
 			}
 			path, err := exec.LookPath(args[0])
 			if err != nil {

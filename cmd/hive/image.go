@@ -21,7 +21,7 @@ import (
 
 func imageCommand() *cli.Command {
 	return &cli.Command{
-		Name: "image", Category: categoryMachine, Usage: "machine images: import and export disk files, list, public names",
+		Name: "image", Category: categoryCompute, Usage: "manage machine images (AMIs)",
 		Subcommands: []*cli.Command{imageImportCommand(), imageExportCommand(), imageListCommand(), imageAliasCommand()},
 	}
 }
@@ -36,8 +36,9 @@ func (t *imageTarget) flags() []cli.Flag {
 }
 
 const imageTargetHelp = `
-Without keys in the environment (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE), or with
---hive-dir, it speaks to the daemon of this machine's node, as the root user; else to AWS_ENDPOINT_URL.
+With credentials in the environment (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or
+AWS_PROFILE), the command calls AWS_ENDPOINT_URL. Without them, or with --hive-dir, it calls the
+local daemon as the root user.
 `
 
 // imageClient calls the target. explain adds the daemon to an error if it does not answer.
@@ -54,17 +55,18 @@ func (t *imageTarget) client(c *cli.Context) (imageClient, error) {
 	cfg, err := awscall.FromEnvironment(os.Getenv, home)
 	switch {
 	case c.IsSet("hive-dir") && t.endpoint != "":
-		return imageClient{}, usagef("--hive-dir is the node of this machine, --endpoint-url any: give one or the other")
+		return imageClient{}, usagef("--hive-dir and --endpoint-url are mutually exclusive")
 	case c.IsSet("hive-dir") || errors.Is(err, awscall.ErrNoKeys) && t.endpoint == "":
 		return t.local()
 	case err != nil:
 		return imageClient{}, err
 	}
 	if cfg.Endpoint = cmp.Or(t.endpoint, cfg.Endpoint); cfg.Endpoint == "" {
-		return imageClient{}, usagef("there are AWS keys, but no endpoint: set AWS_ENDPOINT_URL, or give --endpoint-url or --hive-dir")
+		return imageClient{}, usagef("found AWS credentials but no endpoint: set AWS_ENDPOINT_URL, " +
+			"or specify --endpoint-url or --hive-dir")
 	}
 	if cfg.Region == "" {
-		return imageClient{}, usagef("the region is not known: set AWS_REGION")
+		return imageClient{}, usagef("no region configured: set AWS_REGION")
 	}
 	client, err := awscall.New(cfg, time.Now)
 	return imageClient{client, func(err error) error { return err }}, err
@@ -149,7 +151,7 @@ func cloneParams(params url.Values) url.Values {
 func imageListCommand() *cli.Command {
 	var t imageTarget
 	return &cli.Command{
-		Name: "list", Usage: "list the images that you may launch",
+		Name: "list", Usage: "list the images that you can launch",
 		Description: imageTargetHelp + `
 Examples:
   hive image list

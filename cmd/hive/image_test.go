@@ -347,9 +347,9 @@ func TestAnImportIsRefusedBeforeAnythingIsSent(t *testing.T) {
 		"a strange boot mode": {2, "boot-mode", []string{file, "--name", "n", "--boot-mode", "floppy"}},
 		"a strange arch":      {2, "arch", []string{file, "--name", "n", "--arch", "vax"}},
 		"bios on arm64":       {2, "boot-mode", []string{file, "--name", "n", "--arch", "arm64", "--boot-mode", "legacy-bios"}},
-		"tpm with bios":       {2, "need the boot mode uefi", []string{file, "--name", "n", "--tpm", "--boot-mode", "legacy-bios"}},
-		"two targets":         {2, "one or the other", []string{file, "--name", "n", "--hive-dir", dir, "--endpoint-url", "http://x"}},
-		"no daemon":           {1, "no daemon answers", []string{file, "--name", "n", "--hive-dir", t.TempDir()}},
+		"tpm with bios":       {2, "require boot mode uefi", []string{file, "--name", "n", "--tpm", "--boot-mode", "legacy-bios"}},
+		"two targets":         {2, "mutually exclusive", []string{file, "--name", "n", "--hive-dir", dir, "--endpoint-url", "http://x"}},
+		"no daemon":           {1, "cannot connect to the daemon", []string{file, "--name", "n", "--hive-dir", t.TempDir()}},
 		"keys are missing":    {1, "names no AWS keys", []string{file, "--name", "n", "--endpoint-url", "http://127.0.0.1:1"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,7 +14,7 @@ const aliasesPath = "/v1/images/aliases"
 
 func imageAliasCommand() *cli.Command {
 	return &cli.Command{
-		Name: "alias", Usage: "the images that accounts find under Amazon's public names",
+		Name: "alias", Usage: "manage image aliases (public SSM parameters)",
 		Subcommands: []*cli.Command{aliasSetCommand(), aliasListCommand(), aliasRemoveCommand()},
 	}
 }
@@ -22,9 +22,9 @@ func imageAliasCommand() *cli.Command {
 func aliasSetCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "set", Usage: "have a public name lead to an image", ArgsUsage: "NAME IMAGE",
-		Description: `Terraform configurations and scripts look images up under these names in Systems Manager's Parameter Store.
-An instance can be launched with the name too: resolve:ssm:NAME is its image id.
+		Name: "set", Usage: "point an alias to an image", ArgsUsage: "NAME IMAGE",
+		Description: `Terraform configurations and scripts look up images by these names in Systems Manager Parameter
+Store. To launch an instance from an alias, use resolve:ssm:NAME as the image ID.
 
 Examples:
   hive image alias set /aws/service/debian/release/13/latest/amd64 ami-0123456789abcdef0
@@ -40,9 +40,10 @@ Examples:
 			}
 			out := outputOf(c)
 			if !made.Public {
-				out.say("only accounts that may launch %s can use the name: its owner makes it public with aws ec2 modify-image-attribute", made.Image)
+				out.say("only accounts with launch permission for %s can use the alias: "+
+					"its owner can make it public with aws ec2 modify-image-attribute", made.Image)
 			}
-			return out.answer(made, func(w io.Writer) { fmt.Fprintf(w, "%s is %s\n", made.Name, made.Image) })
+			return out.answer(made, func(w io.Writer) { fmt.Fprintf(w, "%s points to %s\n", made.Name, made.Image) })
 		},
 	}
 }
@@ -50,7 +51,7 @@ Examples:
 func aliasListCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "list", Usage: "list the public names and their images",
+		Name: "list", Usage: "list image aliases",
 		Description: `Examples:
   hive image alias list
   hive image alias list --output json`,
@@ -76,7 +77,7 @@ func aliasListCommand() *cli.Command {
 func aliasRemoveCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "remove", Usage: "remove a public name; the image stays", ArgsUsage: "NAME",
+		Name: "remove", Usage: "remove an alias without deregistering its image", ArgsUsage: "NAME",
 		Description: `Examples:
   hive image alias list
   hive image alias remove /aws/service/debian/release/13/latest/amd64`,

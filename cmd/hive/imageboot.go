@@ -16,7 +16,7 @@ const (
 // guessBoot returns the boot mode of a raw disk and the reason.
 func guessBoot(f *os.File, arch string) (mode, why string, err error) {
 	if arch == "arm64" {
-		return bootUEFI, "arm64 machines do", nil
+		return bootUEFI, "required for arm64", nil
 	}
 	found, err := gpt.HasESP(f)
 	if found {
@@ -25,7 +25,8 @@ func guessBoot(f *os.File, arch string) (mode, why string, err error) {
 	return bootBIOS, "the disk has no EFI system partition", err
 }
 
-var errNoDisk = errors.New("this is no disk that a machine can boot: it is in none of the formats, and its first sector is no boot record")
+var errNoDisk = errors.New("not a bootable disk image: " +
+	"the format is not recognized and the first sector is not a boot record")
 
 // checkDisk rejects a raw disk that cannot boot, because any file could be a raw disk.
 func checkDisk(f *os.File) error {

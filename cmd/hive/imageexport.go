@@ -36,17 +36,19 @@ type exportOptions struct {
 func imageExportCommand() *cli.Command {
 	var o exportOptions
 	return &cli.Command{
-		Name: "export", Usage: "write the root disk of an image to a file", ArgsUsage: "IMAGE FILE",
-		Description: `FILE gets the format that its name ends with: .vmdk for VMware and VirtualBox, .vhd for Hyper-V and Xen,
-.qcow2 for QEMU, .raw or .img. What is not raw needs qemu-img and room in --scratch.
-Only what is not zero is read. To write to a bucket instead, use aws ec2 export-image.
+		Name: "export", Usage: "export the root disk of an image to a file", ArgsUsage: "IMAGE FILE",
+		Description: `The extension of FILE selects the format: .vmdk for VMware and VirtualBox, .vhd for Hyper-V and
+Xen, .qcow2 for QEMU, .raw or .img. Formats other than raw require qemu-img and free space in
+--scratch. Zero blocks are skipped. To export to a bucket, use aws ec2 export-image.
 ` + imageTargetHelp + `
 Examples:
   hive image export ami-0123456789abcdef0 debian.vmdk
   hive image export ami-0123456789abcdef0 disk --format vhd --output json`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "format", Usage: "vmdk, vhd, qcow2 or raw `FORMAT` (default: as FILE's name ends)", Destination: &o.format},
-			&cli.StringFlag{Name: "scratch", Usage: "`DIR` for the disk while it is converted (default: that of FILE)", Destination: &o.scratch},
+			&cli.StringFlag{Name: "format", Usage: "disk `FORMAT`: vmdk, vhd, qcow2 or raw (default: from the file extension)",
+				Destination: &o.format},
+			&cli.StringFlag{Name: "scratch", Usage: "temporary `DIR` for the conversion (default: the directory of FILE)",
+				Destination: &o.scratch},
 		}, o.imageTarget.flags()...),
 		Action: func(c *cli.Context) error { return runImageExport(c, o) },
 	}
@@ -73,12 +75,13 @@ func runImageExport(c *cli.Context, o exportOptions) error {
 	switch o.format {
 	case "vmdk", "vhd", "qcow2", "raw":
 	case "":
-		return usagef("%s: the name tells no format: end it with .vmdk, .vhd, .qcow2 or .raw, or give --format", file)
+		return usagef("cannot infer the format of %s: use the extension .vmdk, .vhd, .qcow2 or .raw, or specify --format",
+			file)
 	default:
-		return usagef("--format %q: give vmdk, vhd, qcow2 or raw", o.format)
+		return usagef("invalid --format %q: expected vmdk, vhd, qcow2 or raw", o.format)
 	}
 	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
-		return errors.Join(err, fmt.Errorf("%s is there already: remove it, or give another name", file))
+		return errors.Join(err, fmt.Errorf("%s already exists: remove it, or specify another file name", file))
 	}
 	if o.scratch == "" || o.format == image.Raw { // a raw disk is written where it stays
 		o.scratch = filepath.Dir(file)
@@ -92,11 +95,11 @@ func runImageExport(c *cli.Context, o exportOptions) error {
 		return err
 	}
 	if len(have) != 1 || have[0].Snapshot == "" {
-		return fmt.Errorf("the image %s has no root disk that could be exported", id)
+		return fmt.Errorf("image %s has no exportable root disk", id)
 	}
 	out := outputOf(c)
 	if more := len(have[0].Devices) - 1; more > 0 {
-		out.say("the image has %d more disks, which are not exported: only the root disk is", more)
+		out.say("only the root disk is exported; additional disks skipped: %d", more)
 	}
 	done := exportedImage{ID: id, Snapshot: have[0].Snapshot, File: file, Format: o.format, Size: have[0].Size}
 	if err := client.export(c.Context, out, &done, o.scratch); err != nil {
@@ -179,7 +182,7 @@ func (i imageClient) writtenBlocks(ctx context.Context, snapshot string) (all []
 			return nil, err
 		}
 		if page.BlockSize != blockSize {
-			return nil, fmt.Errorf("the snapshot %s has blocks of %d bytes, not %d", snapshot, page.BlockSize, blockSize)
+			return nil, fmt.Errorf("snapshot %s has a block size of %d bytes, expected %d", snapshot, page.BlockSize, blockSize)
 		}
 		all = append(all, page.Blocks...)
 		if page.NextToken == "" {
@@ -196,7 +199,7 @@ func (i imageClient) downloadBlock(ctx context.Context, snapshot string, b writt
 		return i.explain(err)
 	}
 	if len(data) != blockSize {
-		return fmt.Errorf("block %d of %s came with %d bytes, not %d", b.Index, snapshot, len(data), blockSize)
+		return fmt.Errorf("block %d of %s has %d bytes, expected %d", b.Index, snapshot, len(data), blockSize)
 	}
 	if isZero(data) {
 		return nil

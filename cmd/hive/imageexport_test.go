@@ -65,11 +65,11 @@ func TestAnExportThatFailsLeavesNothing(t *testing.T) {
 		want string
 		args []string
 	}{
-		"no file":            {2, "FILE", []string{"ami-1"}},
-		"no format":          {2, "--format", []string{"ami-1", filepath.Join(to, "x")}},
-		"a strange format":   {2, "vmdk, vhd", []string{"ami-1", filepath.Join(to, "x"), "--format", "vdi"}},
-		"a file that exists": {1, "there already", []string{"ami-1", taken}},
-		"no directory":       {1, "no such file", []string{"ami-1", filepath.Join(to, "none", "x.raw")}},
+		"no file":                 {2, "FILE", []string{"ami-1"}},
+		"cannot infer the format": {2, "--format", []string{"ami-1", filepath.Join(to, "x")}},
+		"a strange format":        {2, "vmdk, vhd", []string{"ami-1", filepath.Join(to, "x"), "--format", "vdi"}},
+		"a file that exists":      {1, "already exists", []string{"ami-1", taken}},
+		"no directory":            {1, "no such file", []string{"ami-1", filepath.Join(to, "none", "x.raw")}},
 	} {
 		if code, stdout, stderr := hiveCall(t, append([]string{"image", "export", "--hive-dir", dir}, c.args...)...); code != c.code || stdout != "" || !strings.Contains(stderr, c.want) {
 			t.Errorf("%s: exit %d, %q, %s", name, code, stdout, stderr)
@@ -80,7 +80,7 @@ func TestAnExportThatFailsLeavesNothing(t *testing.T) {
 		t.Errorf("a short block: exit %d, %s", code, stderr)
 	}
 	s.names = ""
-	if code, _, stderr := hiveCall(t, "image", "export", "ami-2", filepath.Join(to, "x.vmdk"), "--hive-dir", dir); code != 1 || !strings.Contains(stderr, "no root disk") {
+	if code, _, stderr := hiveCall(t, "image", "export", "ami-2", filepath.Join(to, "x.vmdk"), "--hive-dir", dir); code != 1 || !strings.Contains(stderr, "no exportable root disk") {
 		t.Errorf("no image: exit %d, %s", code, stderr)
 	}
 	if left, err := os.ReadDir(to); err != nil || len(left) != 0 {

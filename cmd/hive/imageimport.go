@@ -28,11 +28,11 @@ type importOptions struct {
 func imageImportCommand() *cli.Command {
 	var o importOptions
 	return &cli.Command{
-		Name: "import", Usage: "make an image of a disk file", ArgsUsage: "FILE",
-		Description: `FILE is a raw, qcow2, vmdk, vhd, vhdx or vdi disk; what is not raw needs qemu-img and room in --scratch.
-It can also be an .ova, the appliance of a machine: each of its disks becomes a device of the image.
-Only what is not zero is sent. The boot mode is looked up on the disk unless it is given: uefi where
-there is an EFI system partition, else legacy-bios.
+		Name: "import", Usage: "import a disk file as an image", ArgsUsage: "FILE",
+		Description: `FILE is a raw, qcow2, vmdk, vhd, vhdx or vdi disk, or an .ova appliance, whose disks become the
+image's block devices. Formats other than raw require qemu-img and free space in --scratch. Zero
+blocks are skipped. The boot mode defaults to uefi if the disk has an EFI system partition, and
+to legacy-bios otherwise.
 ` + imageTargetHelp + `
 Examples:
   hive image import debian-12-generic-amd64.qcow2 --name debian-12
@@ -41,12 +41,16 @@ Examples:
   hive image import disk.raw --name mine --boot-mode legacy-bios --output json`,
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "name", Usage: "`NAME` of the image", Destination: &o.name},
-			&cli.StringFlag{Name: "description", Usage: "`TEXT` of the image", Destination: &o.description},
-			&cli.StringFlag{Name: "boot-mode", Usage: "uefi or legacy-bios `MODE` (default: as the disk is made)", Destination: &o.boot},
-			&cli.StringFlag{Name: "arch", Value: "x86_64", Usage: "x86_64 or arm64 `ARCHITECTURE`", Destination: &o.arch},
-			&cli.BoolFlag{Name: "tpm", Usage: "give each instance of the image a TPM 2.0; it needs uefi", Destination: &o.tpm},
-			&cli.BoolFlag{Name: "secure-boot", Usage: "boot only what Microsoft's or this machine's distribution's keys have signed; it needs uefi", Destination: &o.secure},
-			&cli.StringFlag{Name: "scratch", Usage: "`DIR` for the disk while it is converted (default: the system's for temporary files)", Destination: &o.scratch},
+			&cli.StringFlag{Name: "description", Usage: "description `TEXT` for the image", Destination: &o.description},
+			&cli.StringFlag{Name: "boot-mode", Usage: "boot `MODE`: uefi or legacy-bios (default: auto-detected)",
+				Destination: &o.boot},
+			&cli.StringFlag{Name: "arch", Value: "x86_64", Usage: "`ARCHITECTURE`: x86_64 or arm64", Destination: &o.arch},
+			&cli.BoolFlag{Name: "tpm", Usage: "enable TPM 2.0 for the image's instances; requires uefi", Destination: &o.tpm},
+			&cli.BoolFlag{Name: "secure-boot",
+				Usage:       "enable Secure Boot with the keys of Microsoft and this host's distribution; requires uefi",
+				Destination: &o.secure},
+			&cli.StringFlag{Name: "scratch",
+				Usage: "temporary `DIR` for the conversion (default: the system's temporary directory)", Destination: &o.scratch},
 		}, o.imageTarget.flags()...),
 		Action: func(c *cli.Context) error { return runImageImport(c, o) },
 	}
@@ -81,15 +85,15 @@ func runImageImport(c *cli.Context, o importOptions) error {
 	}
 	switch {
 	case o.name == "":
-		return usagef("an image needs a name: give one with --name")
+		return usagef("--name is required: specify a name for the image")
 	case o.arch != "x86_64" && o.arch != "arm64":
-		return usagef("--arch %q: give x86_64 or arm64", o.arch)
+		return usagef("invalid --arch %q: expected x86_64 or arm64", o.arch)
 	case o.boot != "" && o.boot != bootUEFI && o.boot != bootBIOS:
-		return usagef("--boot-mode %q: give %s or %s", o.boot, bootUEFI, bootBIOS)
+		return usagef("invalid --boot-mode %q: expected %s or %s", o.boot, bootUEFI, bootBIOS)
 	case o.boot == bootBIOS && o.arch == "arm64":
-		return usagef("--boot-mode %s: machines of arm64 boot by %s", bootBIOS, bootUEFI)
+		return usagef("invalid --boot-mode %s: arm64 requires %s", bootBIOS, bootUEFI)
 	case o.boot == bootBIOS && (o.tpm || o.secure):
-		return usagef("--tpm and --secure-boot need the boot mode %s", bootUEFI)
+		return usagef("--tpm and --secure-boot require boot mode %s", bootUEFI)
 	}
 	if o.secure {
 		var err error
@@ -120,7 +124,7 @@ func runImageImport(c *cli.Context, o importOptions) error {
 func (i imageClient) nameIsFree(ctx context.Context, name string) error {
 	have, err := i.images(ctx, url.Values{"Owner.1": {"self"}, "Filter.1.Name": {"name"}, "Filter.1.Value.1": {literal(name)}})
 	if err == nil && len(have) > 0 {
-		return fmt.Errorf("the image %s has the name %q already: give another name, or deregister that one", have[0].ID, name)
+		return fmt.Errorf("image %s is already named %q: choose another name, or deregister that image", have[0].ID, name)
 	}
 	return err
 }
@@ -129,7 +133,7 @@ func (i imageClient) nameIsFree(ctx context.Context, name string) error {
 func literal(s string) string { return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`).Replace(s) }
 
 func importDisks(ctx context.Context, client imageClient, out output, disks disks, o importOptions) (importedImage, error) {
-	boot, why, root := o.boot, "as told", disks.all[0]
+	boot, why, root := o.boot, "set by --boot-mode", disks.all[0]
 	if boot == "" {
 		var err error
 		if boot, why, err = guessBoot(root.file, o.arch); err != nil {
@@ -137,10 +141,12 @@ func importDisks(ctx context.Context, client imageClient, out output, disks disk
 		}
 	}
 	if (o.tpm || o.secure) && boot != bootUEFI {
-		return importedImage{}, usagef("--tpm and --secure-boot need the boot mode %s, and this image would boot by %s: %s", bootUEFI, boot, why)
+		return importedImage{}, usagef("--tpm and --secure-boot require boot mode %s, but this image uses %s: %s",
+			bootUEFI, boot, why)
 	}
 	done := importedImage{Name: o.name, Size: root.gib(), BootMode: boot, Arch: o.arch, TPM: o.tpm, SecureBoot: o.secure}
-	out.say("%s: %d bytes of %s, an image of %d GiB that boots by %s: %s", root.name, root.size, root.format, done.Size, boot, why)
+	out.say("%s: %d bytes, format %s, image size %d GiB, boot mode %s: %s",
+		root.name, root.size, root.format, done.Size, boot, why)
 	err := client.uploadAll(ctx, out, disks, &done)
 	if err == nil {
 		done.ID, err = client.register(ctx, done, o)
@@ -241,7 +247,7 @@ func (i imageClient) abandon(ctx context.Context, snapshot string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonWithin)
 	defer cancel()
 	if err := i.ec2(ctx, "DeleteSnapshot", url.Values{"SnapshotId": {snapshot}}, nil); err != nil {
-		return fmt.Errorf("the snapshot %s that was begun is still there: delete it: %w", snapshot, err)
+		return fmt.Errorf("incomplete snapshot %s was left behind and must be deleted manually: %w", snapshot, err)
 	}
 	return nil
 }

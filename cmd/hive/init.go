@@ -48,27 +48,32 @@ func (o placeOptions) run(ctx context.Context) (*daemon, error) {
 func (o *placeOptions) flags() []cli.Flag {
 	return append([]cli.Flag{
 		newDirFlag(&o.dir),
-		&cli.StringFlag{Name: "region", Usage: "`REGION` that AWS clients name, such as ap-southeast-2", Destination: &o.region},
+		&cli.StringFlag{Name: "region", Usage: "AWS `REGION` name, such as ap-southeast-2", Destination: &o.region},
 		&cli.StringFlag{Name: "az", Usage: "availability `ZONE` of this node (default: the region's zone a)", Destination: &o.zone},
-		&cli.StringFlag{Name: "node", Usage: "`NAME` of this node (default: the machine's)", Destination: &o.name},
+		&cli.StringFlag{Name: "node", Usage: "`NAME` of this node (default: the host name)", Destination: &o.name},
 		&cli.StringSliceFlag{Name: "cap", Usage: "`CAPABILITIES` of this node: api,s3,ec2,ebs,vpc,nats (default: all)"},
-		&cli.StringFlag{Name: "bind", Usage: "`IP` of every port (default: all of the machine's)", Destination: &o.bind},
-		&cli.StringFlag{Name: "advertise", Usage: "`HOST` or IP under which the others reach this node (default: found)", Destination: &o.advertise},
-		&cli.IntFlag{Name: "vcpus", Usage: "`N` virtual processors that instances on this node may be promised (default: 4 for each core)", Destination: &o.limits.VCPUs},
-		&cli.Int64Flag{Name: "memory", Usage: "`MIB` of memory that instances on this node may be promised (default: the machine's less a fifth)", Destination: &o.limits.MemoryMiB},
-		&cli.StringSliceFlag{Name: "emulate", Usage: "`ARCHITECTURE` that instances on this node may have besides its own, though they are slow: arm64 or x86_64",
+		&cli.StringFlag{Name: "bind", Usage: "`IP` address to listen on (default: all addresses)", Destination: &o.bind},
+		&cli.StringFlag{Name: "advertise",
+			Usage: "`HOST` name or IP address advertised to other nodes (default: auto-detected)", Destination: &o.advertise},
+		&cli.IntFlag{Name: "vcpus", Usage: "`NUMBER` of vCPUs allocatable to instances (default: 4 per core)",
+			Destination: &o.limits.VCPUs},
+		&cli.Int64Flag{Name: "memory", Usage: "`MIB` of memory allocatable to instances (default: 80% of host memory)",
+			Destination: &o.limits.MemoryMiB},
+		&cli.StringSliceFlag{Name: "emulate", Usage: "additional instance `ARCHITECTURE` to emulate (slow): arm64 or x86_64",
 			Action: func(_ *cli.Context, archs []string) error { o.limits.Emulate = archs; return nil }},
-		&cli.IntFlag{Name: "vxlan-port", Usage: "UDP `PORT` of the networks between nodes", DefaultText: "4789", Destination: &o.limits.VXLANPort},
-		&cli.StringSliceFlag{Name: "disk", Usage: "`DIRECTORY` where a disk for objects is mounted; repeat it for several (default: the node's directory)"},
+		&cli.IntFlag{Name: "vxlan-port", Usage: "UDP `PORT` for VXLAN traffic between nodes", DefaultText: "4789",
+			Destination: &o.limits.VXLANPort},
+		&cli.StringSliceFlag{Name: "disk",
+			Usage: "`DIRECTORY` where a data disk is mounted; can be repeated (default: the data directory)"},
 		&cli.BoolFlag{Name: "detach", Usage: "do not wait for the other nodes", Destination: &o.detach},
-		&cli.BoolFlag{Name: "foreground", Usage: "run the daemon in this process", Destination: &o.foreground},
+		&cli.BoolFlag{Name: "foreground", Usage: "run the daemon in the foreground", Destination: &o.foreground},
 	}, o.log.flags()...)
 }
 
 // fill sets the defaults of omitted flags.
 func (o *placeOptions) fill() (err error) {
 	if o.detach && o.foreground {
-		return usagef("--detach and --foreground exclude each other")
+		return usagef("--detach and --foreground are mutually exclusive")
 	}
 	if _, err := o.log.logger(io.Discard, nil); err != nil { // checked before anything is created
 		return err
@@ -76,7 +81,7 @@ func (o *placeOptions) fill() (err error) {
 	if o.name == "" {
 		host, err := os.Hostname()
 		if err != nil {
-			return fmt.Errorf("the machine's name: %w: give the node one with --node", err)
+			return fmt.Errorf("cannot determine the host name: %w: specify a node name with --node", err)
 		}
 		o.name, _, _ = strings.Cut(host, ".")
 	}
@@ -90,21 +95,24 @@ func (o *placeOptions) fill() (err error) {
 func initCommand() *cli.Command {
 	var o initOptions
 	return &cli.Command{
-		Name: "init", Category: categoryForm, Usage: "make the first node of a new cluster and wait for the others",
-		Description: `Makes the cluster's id, keys, join token and root access key, starts the daemon in the
-background, prints the command that joins the other nodes, and waits for them. Ctrl-C ends the
-waiting only; the same command again goes on with it.
+		Name: "init", Category: categoryCluster, Usage: "create a new cluster with this host as its first node",
+		Description: `Generates the cluster ID, keys, join token and root access key, starts the daemon in the
+background, prints the join command, and waits for the other nodes. Ctrl-C leaves the daemon
+running; run the command again to resume waiting.
 
 Examples:
   hive init --region ap-southeast-2 --az ap-southeast-2a --node node1 --nodes 3
   hive init --region eu-west-1 --nodes 1 --hive-dir /var/lib/hive --bind 10.0.0.1`,
 		Flags: append(o.place.flags(),
-			&cli.IntFlag{Name: "nodes", Value: 1, Usage: "`N` nodes that the cluster starts with", Destination: &o.nodes},
-			&cli.StringFlag{Name: "access-key", Usage: "root `ACCESS_KEY_ID` (default: drawn)", Destination: &o.accessKey},
-			&cli.StringFlag{Name: "secret-key", EnvVars: []string{"HIVE_SECRET_KEY"}, Usage: "root `SECRET_ACCESS_KEY` (default: drawn)", Destination: &o.secretKey},
-			&cli.StringFlag{Name: "account", Usage: "`ACCOUNT_ID`, 12 digits (default: drawn)", Destination: &o.account},
-			&cli.IntFlag{Name: "index-groups", Usage: "`N` Raft groups for the index of objects", DefaultText: "1", Destination: &o.groups},
-			&cli.IntFlag{Name: "partitions", Usage: "`N` partitions of the blob layer, a power of two", DefaultText: "1024", Destination: &o.parts},
+			&cli.IntFlag{Name: "nodes", Value: 1, Usage: "initial `NUMBER` of nodes", Destination: &o.nodes},
+			&cli.StringFlag{Name: "access-key", Usage: "root `ACCESS_KEY_ID` (default: random)", Destination: &o.accessKey},
+			&cli.StringFlag{Name: "secret-key", EnvVars: []string{"HIVE_SECRET_KEY"},
+				Usage: "root `SECRET_ACCESS_KEY` (default: random)", Destination: &o.secretKey},
+			&cli.StringFlag{Name: "account", Usage: "`ACCOUNT_ID`, 12 digits (default: random)", Destination: &o.account},
+			&cli.IntFlag{Name: "index-groups", Usage: "`NUMBER` of Raft groups for the object index", DefaultText: "1",
+				Destination: &o.groups},
+			&cli.IntFlag{Name: "partitions", Usage: "`NUMBER` of storage partitions, a power of two", DefaultText: "1024",
+				Destination: &o.parts},
 		),
 		Action: func(c *cli.Context) error { return runInit(c, o) },
 	}
@@ -115,7 +123,7 @@ func runInit(c *cli.Context, o initOptions) error {
 		return err
 	}
 	if o.place.region == "" {
-		return usagef("a new cluster needs a region: give one with --region, such as --region ap-southeast-2")
+		return usagef("--region is required for a new cluster, such as --region ap-southeast-2")
 	}
 	if err := o.place.fill(); err != nil {
 		return err
@@ -166,7 +174,8 @@ func initInBackground(c *cli.Context, o initOptions, made node.Initialised, tell
 	}
 	err = awaitFormation(c.Context, d, out.progress(2*made.Nodes), func(s admin.Status) bool { return diagnosis.FormationOf(s).Complete() })
 	if err == nil {
-		out.say("The cluster has formed: %s. Look at it with `hive status --hive-dir %s`.", words.Plural(made.Nodes, "node"), o.place.dir)
+		out.say("The cluster has formed: %s. Check it with `hive status --hive-dir %s`.",
+			words.Plural(made.Nodes, "node"), o.place.dir)
 	}
 	return err
 }
@@ -177,14 +186,17 @@ type initAnswer struct {
 }
 
 func showInit(w io.Writer, made node.Initialised, env awsEnv) {
-	verb := "New"
+	verb := "Created"
 	if made.Resumed {
-		verb = "Again"
+		verb = "Resumed"
 	}
 	fmt.Fprintf(w, "%s: cluster %s, node %s in %s\n\n", verb, made.ClusterID, made.Node, made.Dir)
 	if made.Nodes > 1 {
-		fmt.Fprintf(w, "Run on each of the other %s, with a NAME of its own:\n  %s\n\n", words.Plural(made.Nodes-1, "node"), made.JoinCommand)
+		fmt.Fprintf(w, "To add the remaining %s, run this on each host with a unique NAME:\n  %s\n\n",
+			words.Plural(made.Nodes-1, "node"), made.JoinCommand)
 	}
-	fmt.Fprintf(w, "For the aws CLI (root key, kept in %s):\n%s%s\n", made.Credentials, env.exports("  "), endpointNote)
-	fmt.Fprintf(w, "DNS hints: %s (lines for /etc/hosts, with which Terraform can use http://s3.%s:%s as its endpoint), %s (records for a zone)\n", made.HostsFile, strings.TrimPrefix(string(made.Node), "n-"), node.APIPort, made.ZoneFile)
+	fmt.Fprintf(w, "For the aws CLI (root access key, stored in %s):\n%s%s\n",
+		made.Credentials, env.exports("  "), endpointNote)
+	fmt.Fprintf(w, "DNS hints: %s (/etc/hosts entries that let Terraform use the endpoint http://s3.%s:%s), "+
+		"%s (zone file records)\n", made.HostsFile, strings.TrimPrefix(string(made.Node), "n-"), node.APIPort, made.ZoneFile)
 }

@@ -15,7 +15,7 @@ import (
 
 func instanceCommand() *cli.Command {
 	return &cli.Command{
-		Name: "instance", Category: categoryLook, Usage: "the instances of all accounts, and a way into them",
+		Name: "instance", Category: categoryCompute, Usage: "list, migrate and connect to the instances of all accounts",
 		Subcommands: []*cli.Command{instanceListCommand(), instanceWhyCommand(), instanceMigrateCommand(), instanceConnectCommand()},
 	}
 }
@@ -23,7 +23,7 @@ func instanceCommand() *cli.Command {
 func instanceListCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "list", Usage: "list instances with the nodes that run them",
+		Name: "list", Usage: "list instances and their nodes",
 		Description: `Examples:
   hive instance list
   hive instance list --output json`,
@@ -37,7 +37,7 @@ func instanceListCommand() *cli.Command {
 				return err
 			}
 			return outputOf(c).answer(list, func(w io.Writer) {
-				row(w, "INSTANCE", "NAME", "STATE", "TYPE", "NODE", "ZONE", "ADDRESS", "PUBLIC ADDRESS", "RUNS BY", "ACCOUNT")
+				row(w, "INSTANCE", "NAME", "STATE", "TYPE", "NODE", "ZONE", "PRIVATE IP", "PUBLIC IP", "ACCELERATOR", "ACCOUNT")
 				for _, i := range list {
 					row(w, i.ID, orDash(i.Name), i.State, i.Type, i.Node, i.Zone, orDash(i.Address), orDash(i.Public), orDash(i.Accel), i.Account)
 				}
@@ -53,21 +53,22 @@ func instanceConnectCommand() *cli.Command {
 	var dir string
 	var port int
 	return &cli.Command{
-		Name: "connect", Usage: "carry stdin and stdout to a TCP port of an instance", ArgsUsage: "INSTANCE",
-		Description: `Works on any node: the daemon of the node that runs the instance dials from within the instance's
-network, so the instance needs no address outside of it.
+		Name: "connect", Usage: "connect stdin and stdout to a TCP port of an instance", ArgsUsage: "INSTANCE",
+		Description: `Works on any node. The connection originates inside the instance's VPC, so the instance does not
+need a public IP address.
 
 Examples:
   ssh -o ProxyCommand='hive instance connect %h' ec2-user@i-0123456789abcdef0
   hive instance connect i-0123456789abcdef0 --port 80`,
-		Flags: []cli.Flag{dirFlag(&dir), &cli.IntFlag{Name: "port", Value: 22, Usage: "TCP `PORT` of the instance", Destination: &port}},
+		Flags: []cli.Flag{dirFlag(&dir),
+			&cli.IntFlag{Name: "port", Value: 22, Usage: "TCP `PORT` of the instance", Destination: &port}},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err
 			}
 			id := c.Args().First()
 			if !strings.HasPrefix(id, "i-") || port < 1 || port > 65535 {
-				return usagef("give an instance's id, such as i-0123456789abcdef0, and a port from 1 to 65535")
+				return usagef("expected an instance ID, such as i-0123456789abcdef0, and a port from 1 to 65535")
 			}
 			return connectInstance(c, dir, id, port)
 		},

@@ -13,8 +13,8 @@ import (
 func instanceWhyCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "why", Usage: "say why an instance runs where it does, and which nodes could run it", ArgsUsage: "INSTANCE",
-		Description: `For each node it says whether the instance could start there now, and if not, why.
+		Name: "why", Usage: "explain the placement of an instance", ArgsUsage: "INSTANCE",
+		Description: `Shows for each node whether the instance could start there now, and if not, why.
 
 Examples:
   hive instance why i-0123456789abcdef0
@@ -26,7 +26,7 @@ Examples:
 			}
 			id := c.Args().First()
 			if !strings.HasPrefix(id, "i-") || strings.ContainsAny(id, "/?#%") {
-				return usagef("give an instance's id, such as i-0123456789abcdef0")
+				return usagef("expected an instance ID, such as i-0123456789abcdef0")
 			}
 			var out fsm.Fits
 			if err := ask(c, dir, "GET", "/v1/instances/"+id+"/why", nil, &out); err != nil {
@@ -41,17 +41,18 @@ func printFits(w io.Writer, x fsm.Fits) {
 	line := fmt.Sprintf("%s is %s on %s.", x.ID, x.State, x.Node)
 	switch {
 	case x.Absent && x.StaysDown:
-		line = fmt.Sprintf("%s was on %s, which is lost. It stays down until that node is back, as its owner wants.", x.ID, x.Node)
+		line = fmt.Sprintf("%s was on %s, which is down. Auto-recovery is disabled, so it stays down until the node returns.",
+			x.ID, x.Node)
 	case x.Absent:
-		line = fmt.Sprintf("%s was on %s, which is lost. It starts on another node as soon as one has room.", x.ID, x.Node)
+		line = fmt.Sprintf("%s was on %s, which is down. It will restart as soon as another node has capacity.", x.ID, x.Node)
 	case x.State == fsm.InstanceStopped:
 		line = fmt.Sprintf("%s is stopped. Its last node was %s.", x.ID, x.Node)
 	}
 	if len(x.GPUs) > 0 {
-		line += " Its GPUs there: " + strings.Join(x.GPUs, ", ") + "."
+		line += " GPUs: " + strings.Join(x.GPUs, ", ") + "."
 	}
 	fmt.Fprintln(w, line)
-	row(w, "NODE", "COULD RUN IT")
+	row(w, "NODE", "ELIGIBLE")
 	for _, n := range x.Nodes {
 		if n.No == "" {
 			row(w, n.Node, "yes")

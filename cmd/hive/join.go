@@ -21,18 +21,19 @@ type joinOptions struct {
 func joinCommand() *cli.Command {
 	var o joinOptions
 	return &cli.Command{
-		Name: "join", Category: categoryForm, Usage: "make this machine a node of a cluster",
-		Description: `Shows the token to the cluster, gets a certificate, the settings and the keys, and starts
-the daemon in the background. Without --host the cluster is looked for by multicast. The same
-command again goes on where an interrupted one ended.
+		Name: "join", Category: categoryCluster, Usage: "join this host to an existing cluster",
+		Description: `Authenticates with the join token, receives a certificate, settings and keys, and starts the
+daemon in the background. Without --host, the cluster is discovered by multicast. Run the
+command again to resume an interrupted join.
 
 Examples:
   hive join --region ap-southeast-2 --az ap-southeast-2b --node node2 --host 10.0.0.1:8443 --token TOKEN
   HIVE_TOKEN=TOKEN hive join --region ap-southeast-2 --node node3 --interface eth1 --cap s3,ebs`,
 		Flags: append(o.place.flags(),
-			&cli.StringFlag{Name: "host", Usage: "`HOST:PORT` of a node of the cluster (default: found by multicast)", Destination: &o.host},
+			&cli.StringFlag{Name: "host", Usage: "`HOST:PORT` of a cluster node (default: multicast discovery)",
+				Destination: &o.host},
 			&cli.StringFlag{Name: "token", EnvVars: []string{"HIVE_TOKEN"}, Usage: "join `TOKEN` from init or `hive token create`", Destination: &o.token},
-			&cli.StringFlag{Name: "interface", Usage: "network `INTERFACE` to look for the cluster on", Destination: &o.iface},
+			&cli.StringFlag{Name: "interface", Usage: "network `INTERFACE` for multicast discovery", Destination: &o.iface},
 		),
 		Action: func(c *cli.Context) error { return runJoin(c, o) },
 	}
@@ -43,10 +44,10 @@ func runJoin(c *cli.Context, o joinOptions) error {
 		return err
 	}
 	if o.token == "" {
-		return usagef("a join needs the cluster's token: give it with --token, or make one with `hive token create` on a node of it")
+		return usagef("--token is required: create one with `hive token create` on a cluster node")
 	}
 	if o.place.region == "" {
-		return usagef("a join needs the cluster's region: give it with --region, as the cluster's join command shows it")
+		return usagef("--region is required: use the region shown in the cluster's join command")
 	}
 	if err := o.place.fill(); err != nil {
 		return err
@@ -65,7 +66,7 @@ func runJoin(c *cli.Context, o joinOptions) error {
 	})
 	bar.close()
 	if c.Context.Err() != nil {
-		return errors.New("interrupted: run the same command again to go on with the join")
+		return errors.New("interrupted: run the command again to resume the join")
 	}
 	if err != nil {
 		return err
@@ -94,7 +95,8 @@ func joinInBackground(c *cli.Context, o joinOptions, joined node.Joined, tell fu
 	}
 	err = awaitFormation(c.Context, d, out.progress(0), func(s admin.Status) bool { return acknowledgedBy(s, joined.Node) })
 	if err == nil {
-		out.say("The cluster has formed, and this node has its settings. Look at it with `hive status --hive-dir %s`.", o.place.dir)
+		out.say("The cluster has formed, and this node has its settings. Check it with `hive status --hive-dir %s`.",
+			o.place.dir)
 	}
 	return err
 }

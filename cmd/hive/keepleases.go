@@ -12,7 +12,7 @@ import (
 func keepLeasesCommand() *cli.Command {
 	return &cli.Command{
 		Name: "keep-leases", Hidden: true, SkipFlagParsing: true, ArgsUsage: "DIR DAEMON",
-		Usage: "keep the guests of a node connected while its daemon is away",
+		Usage: "renew the leases of a node's instances while its daemon is down",
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 2, 2); err != nil {
 				return err

@@ -23,7 +23,7 @@ const keyLook = 500 * time.Millisecond
 
 func keyCommand() *cli.Command {
 	return &cli.Command{
-		Name: "key", Category: categoryChange, Usage: "show and rotate the cluster's own keys",
+		Name: "key", Category: categoryAccess, Usage: "list and rotate the cluster's internal keys",
 		Subcommands: []*cli.Command{keyListCommand(), keyRotateCommand()},
 	}
 }
@@ -31,8 +31,8 @@ func keyCommand() *cli.Command {
 func keyListCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "list", Usage: "show the keys, how old they are, and which nodes a rotation waits for",
-		Description: `A fingerprint names a key and does not reveal it.
+		Name: "list", Usage: "list keys with their age and rotation status",
+		Description: `A fingerprint identifies a key without revealing it.
 
 Examples:
   hive key list
@@ -52,7 +52,7 @@ Examples:
 }
 
 func showKeys(w io.Writer, keys []admin.Key, now time.Time) {
-	row(w, "KIND", "FINGERPRINT", "AGE", "ENDS", "ROTATION")
+	row(w, "KIND", "FINGERPRINT", "AGE", "EXPIRES", "ROTATION")
 	for _, k := range keys {
 		ends, rotation := "-", "-"
 		if k.Ends != 0 {
@@ -71,16 +71,16 @@ func days(age time.Duration) string { return words.Plural(int(age/(24*time.Hour)
 func keyProgress(r admin.KeyRotation) string {
 	text := r.Step
 	if r.Until != 0 {
-		text += ", at the latest at " + time.Unix(r.Until, 0).UTC().Format(time.RFC3339)
+		text += ", no later than " + time.Unix(r.Until, 0).UTC().Format(time.RFC3339)
 	}
 	if r.Again {
-		text += " (another rotation follows)"
+		text += " (another rotation is queued)"
 	}
 	if len(r.Waits) > 0 {
-		text += ", not yet " + words.Listed(r.Waits)
+		text += ", waiting for " + words.Listed(r.Waits)
 	}
 	if len(r.Down) > 0 {
-		text += fmt.Sprintf(". Start %s, or remove what is lost with `hive node remove NODE`", words.Listed(r.Down))
+		text += fmt.Sprintf(". Start %s, or remove lost nodes with `hive node remove NODE`", words.Listed(r.Down))
 	}
 	return text
 }
@@ -97,36 +97,42 @@ var keyEffects = []struct {
 	kind fsm.KeyKind
 	text string
 }{
-	{fsm.KeySeal, "seal: a new key seals all secrets in the cluster's records. The old one opens sessions until they end, at most 37 hours. Passwords for events change: hive events credentials ACCOUNT"},
-	{fsm.KeyGossip, "gossip: a new key encrypts what nodes tell about each other"},
-	{fsm.KeySettings, "settings: a new key signs the cluster's settings"},
-	{fsm.KeyCA, "ca: a new CA signs new certificates for all nodes. Join tokens end: make new ones. Clients that have a copy of ca.pem need the new file"},
-	{fsm.KeyStorage, "storage: each account gets a new key, which seals the keys of its volumes, snapshots and objects. No data is written again"},
-	{fsm.KeyCertificates, "certificates: all nodes get new private keys and certificates. The old ones stay valid until they end, or until the CA is rotated"},
+	{fsm.KeySeal, "seal: re-encrypts all stored secrets with a new key. Existing sessions stay valid until they " +
+		"expire, at most 37 hours. NATS passwords change: see hive events credentials"},
+	{fsm.KeyGossip, "gossip: replaces the key that encrypts gossip traffic"},
+	{fsm.KeySettings, "settings: replaces the key that signs the cluster settings"},
+	{fsm.KeyCA, "ca: creates a new CA and reissues all node certificates. Join tokens become invalid, " +
+		"and clients need the new ca.pem"},
+	{fsm.KeyStorage, "storage: replaces each account's key, which wraps the keys of its volumes, " +
+		"snapshots and objects. No data is rewritten"},
+	{fsm.KeyCertificates, "certificates: replaces all node keys and certificates. " +
+		"The old ones stay valid until they expire or the CA is rotated"},
 }
 
 func keyRotateCommand() *cli.Command {
 	var o keyRotateOptions
 	return &cli.Command{
-		Name: "rotate", Usage: "replace keys while the cluster runs", ArgsUsage: "KIND|all",
+		Name: "rotate", Usage: "rotate keys without downtime", ArgsUsage: "KIND|all",
 		Description: keyRotateHelp(),
 		Flags: []cli.Flag{dirFlag(&o.dir), yesFlag(&o.yes),
-			&cli.BoolFlag{Name: "end-sessions", Usage: "end all sessions that the old seal key opens, so that it goes at once", Destination: &o.end},
-			&cli.BoolFlag{Name: "no-wait", Usage: "return at once", Destination: &o.noWait}},
+			&cli.BoolFlag{Name: "end-sessions",
+				Usage: "revoke all sessions issued under the old seal key and retire it immediately", Destination: &o.end},
+			&cli.BoolFlag{Name: "no-wait", Usage: "do not wait for completion", Destination: &o.noWait}},
 		Action: func(c *cli.Context) error { return runKeyRotate(c, o) },
 	}
 }
 
 func keyRotateHelp() string {
 	var text strings.Builder
-	text.WriteString("Kinds of keys:\n")
+	text.WriteString("Key kinds:\n")
 	for _, e := range keyEffects {
 		fmt.Fprintf(&text, "  %s\n", e.text)
 	}
 	text.WriteString(`
-All nodes get the new key before any uses it, and all use it before the old one goes. So a node that is down delays the
-rotation and loses nothing. The command waits until the rotation is over. If you interrupt it, the nodes go on; use
-hive key list to see the progress.
+A new key is distributed to all nodes before it is used, and the old key is retired only after
+all nodes have switched. A node that is down delays the rotation but loses no data. The command
+waits for the rotation to finish. If you interrupt it, the rotation continues; hive key list
+shows its progress.
 
 Examples:
   hive key rotate gossip
@@ -153,7 +159,7 @@ func runKeyRotate(c *cli.Context, o keyRotateOptions) error {
 		}
 	}
 	if len(change.Kinds) == 0 {
-		return usagef("there are no keys of the kind %q: see `hive key list`", c.Args().First())
+		return usagef("unknown key kind %q: see `hive key list`", c.Args().First())
 	}
 	if err := announceRotation(c, o.dir, change); err != nil {
 		return err
@@ -179,7 +185,7 @@ func runKeyRotate(c *cli.Context, o keyRotateOptions) error {
 		select {
 		case <-time.After(keyLook):
 		case <-c.Context.Done():
-			return errors.New("interrupted: the nodes go on by themselves, see `hive key list`")
+			return errors.New("interrupted: the rotation continues in the background; see `hive key list`")
 		}
 		keys = nil // decoding into the old ones would keep what has ended
 		if err := ask(c, o.dir, "GET", keysPath, nil, &keys); err != nil {
@@ -202,10 +208,10 @@ func runKeyRotate(c *cli.Context, o keyRotateOptions) error {
 }
 
 const (
-	sealKept = "seal: NOT replaced, because the previous key still opens sessions. " +
-		"Repeat with --end-sessions, or when `hive key list` shows no rotation"
-	sealEndsSessions = "seal: a new key seals all secrets in the cluster's records. All sessions end within a minute. " +
-		"Passwords for events change: hive events credentials ACCOUNT"
+	sealKept = "seal: NOT replaced, because sessions still use the previous key. Retry with --end-sessions, " +
+		"or when `hive key list` shows no rotation"
+	sealEndsSessions = "seal: re-encrypts all stored secrets with a new key. All sessions are revoked within a minute. " +
+		"NATS passwords change: see hive events credentials"
 )
 
 // announceRotation says what a change will do to the keys as they are now.
@@ -217,7 +223,7 @@ func announceRotation(c *cli.Context, dir string, change admin.KeyChange) error 
 			return err
 		}
 	} else if change.EndSessions {
-		out.say("No session ends: --end-sessions needs a rotation of the seal key.")
+		out.say("No sessions are revoked: --end-sessions requires a rotation of the seal key.")
 	}
 	blocked := slices.ContainsFunc(keys, func(k admin.Key) bool { return k.Rotation != nil && k.Rotation.KeepsSessions })
 	for _, e := range keyEffects {
@@ -242,8 +248,8 @@ func keptKeys(keys []admin.Key) map[fsm.KeyKind]string {
 		case k.Kept && k.Rotation != nil && k.Rotation.KeepsSessions:
 			kept[k.Kind] = sealKept
 		case k.Kept:
-			kept[k.Kind] = string(k.Kind) + ": NOT replaced, because the last rotation had not ended. " +
-				"Repeat the command when `hive key list` shows no rotation"
+			kept[k.Kind] = string(k.Kind) + ": NOT replaced, because the previous rotation had not finished. " +
+				"Retry when `hive key list` shows no rotation"
 		}
 	}
 	return kept

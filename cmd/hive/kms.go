@@ -11,7 +11,7 @@ import (
 
 func kmsCommand() *cli.Command {
 	return &cli.Command{
-		Name: "kms", Category: categoryChange, Usage: "repair the KMS keys of accounts",
+		Name: "kms", Category: categoryAccess, Usage: "recover access to KMS keys",
 		Subcommands: []*cli.Command{kmsResetPolicyCommand()},
 	}
 }
@@ -20,8 +20,8 @@ func kmsResetPolicyCommand() *cli.Command {
 	var dir string
 	var yes bool
 	return &cli.Command{
-		Name: "reset-policy", Usage: "give a locked key the default key policy", ArgsUsage: "KEY",
-		Description: `KEY is a key id or key ARN. Afterwards the account's IAM policies decide who can use the key.
+		Name: "reset-policy", Usage: "reset the policy of an inaccessible key to the default", ArgsUsage: "KEY",
+		Description: `KEY is a key ID or key ARN. Afterwards the account's IAM policies decide who can use the key.
 The command prints the previous policy. The account's audit trail records ResetKeyPolicy.
 
 Examples:
@@ -41,7 +41,7 @@ Examples:
 				return err
 			}
 			return out.answer(reset, func(w io.Writer) {
-				fmt.Fprintf(w, "key %s of account %s has the default policy\n", reset.Key, reset.Account)
+				fmt.Fprintf(w, "key %s of account %s now has the default policy\n", reset.Key, reset.Account)
 				fmt.Fprintf(w, "previous policy:\n%s\n", reset.Previous)
 			})
 		},

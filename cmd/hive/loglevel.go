@@ -20,9 +20,10 @@ type logLevelOptions struct {
 func logLevelCommand() *cli.Command {
 	var o logLevelOptions
 	return &cli.Command{
-		Name: "log-level", Category: categoryChange, Usage: "change how much the daemons log, while they run", ArgsUsage: "[debug|info|warn|error]",
-		Description: `Without a level it tells those of all nodes. A level holds until the daemon ends, or for the time
-of --for. At debug a daemon logs every request.
+		Name: "log-level", Category: categoryCluster, Usage: "show or change log levels at runtime",
+		ArgsUsage: "[debug|info|warn|error]",
+		Description: `Without an argument, shows the log level of every node. A new level applies until the daemon
+exits or --for elapses. The debug level logs every request.
 
 Examples:
   hive log-level
@@ -31,9 +32,9 @@ Examples:
   hive log-level info --all`,
 		Flags: []cli.Flag{
 			dirFlag(&o.dir),
-			&cli.StringFlag{Name: "node", Usage: "`NODE` whose log it is (default: the one that is asked)", Destination: &o.node},
-			&cli.BoolFlag{Name: "all", Usage: "all nodes", Destination: &o.all},
-			&cli.DurationFlag{Name: "for", Usage: "the usual level comes back after `DURATION`", Destination: &o.long},
+			&cli.StringFlag{Name: "node", Usage: "apply to `NODE` (default: the local node)", Destination: &o.node},
+			&cli.BoolFlag{Name: "all", Usage: "apply to all nodes", Destination: &o.all},
+			&cli.DurationFlag{Name: "for", Usage: "revert to the configured level after `DURATION`", Destination: &o.long},
 		},
 		Action: func(c *cli.Context) error { return runLogLevel(c, o) },
 	}
@@ -46,13 +47,13 @@ func runLogLevel(c *cli.Context, o logLevelOptions) error {
 	ch := admin.LogLevelChange{Level: c.Args().First(), For: o.long}
 	switch {
 	case ch.Level != "" && !slices.Contains([]string{"debug", "info", "warn", "error"}, ch.Level):
-		return usagef("log level %q: give debug, info, warn or error", ch.Level)
+		return usagef("invalid log level %q: expected debug, info, warn or error", ch.Level)
 	case o.all && o.node != "":
-		return usagef("give --node or --all, not both")
+		return usagef("--node and --all are mutually exclusive")
 	case c.IsSet("for") && o.long <= 0:
-		return usagef("--for %v: give a time such as 10m", o.long)
+		return usagef("invalid --for %v: expected a duration such as 10m", o.long)
 	case ch.Level == "" && o.long > 0:
-		return usagef("--for needs a level: debug, info, warn or error")
+		return usagef("--for requires a level: debug, info, warn or error")
 	case o.node != "":
 		ch.Node = nodeID(o.node)
 	case !o.all && ch.Level != "":
@@ -67,7 +68,7 @@ func runLogLevel(c *cli.Context, o logLevelOptions) error {
 		return err
 	}
 	err := outputOf(c).answer(levels, func(w io.Writer) {
-		row(w, "NODE", "LEVEL", "USUAL", "UNTIL")
+		row(w, "NODE", "LEVEL", "CONFIGURED", "UNTIL")
 		for _, l := range levels {
 			until := "-"
 			if !l.Until.IsZero() {

@@ -71,7 +71,7 @@ func (l *queuedLog) drain() {
 		l.mu.Lock()
 		lines := l.queue
 		if l.dropped > 0 {
-			lines = fmt.Appendf(lines, "%d lines of the log are missing here: it could not be written for too long\n", l.dropped)
+			lines = fmt.Appendf(lines, "%d log lines dropped: writing to the log was blocked for too long\n", l.dropped)
 		}
 		l.queue, l.dropped = nil, 0
 		if len(lines) == 0 {

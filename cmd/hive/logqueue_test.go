@@ -37,7 +37,7 @@ func TestALogThatHangsStopsNobody(t *testing.T) {
 	if kept < logQueue/1100 || kept > 2*logQueue/1000 {
 		t.Errorf("%d lines of %d were kept", kept, lines)
 	}
-	if want := fmt.Sprintf("%d lines of the log are missing here", lines-kept); !strings.Contains(g.String(), want) {
+	if want := fmt.Sprintf("%d log lines dropped", lines-kept); !strings.Contains(g.String(), want) {
 		t.Errorf("the log does not say %q", want)
 	}
 	if !strings.HasPrefix(g.String(), "0 x") {

@@ -28,12 +28,11 @@ const (
 
 // Categories of commands in the help.
 const (
-	categoryForm    = "Form a cluster"
-	categoryLook    = "Look"
-	categoryChange  = "Change"
-	categoryDaemon  = "Daemon"
-	categoryMachine = "On one machine"
-	categoryOther   = "Other"
+	categoryCluster = "Cluster"
+	categoryCompute = "Compute"
+	categoryStorage = "Storage"
+	categoryNetwork = "Network"
+	categoryAccess  = "Access"
 )
 
 func main() {
@@ -47,7 +46,6 @@ func main() {
 
 // run runs the program once and returns the exit code.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	cli.HelpPrinter = printHelp
 	app := newApp()
 	app.Reader, app.Writer, app.ErrWriter = stdin, stdout, stderr
 	err := app.RunContext(ctx, flagsFirst(app.Commands, args))
@@ -66,40 +64,43 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 func newApp() *cli.App {
 	app := &cli.App{
 		Name:  "hive",
-		Usage: "an AWS-compatible region on your own machines",
-		Description: `Try it on this machine:
+		Usage: "an AWS-compatible private cloud on your own hosts",
+		Description: `Try it on this host:
   hive dev start
   eval "$(hive dev env)"
   hive aws s3 mb s3://first
 
-Form a cluster of three machines:
-  machine 1:  hive init --region ap-southeast-2 --node node1 --nodes 3
-  the others: the join command that it prints
-  any:        hive status
+Create a three-node cluster:
+  first host:   hive init --region ap-southeast-2 --node node1 --nodes 3
+  other hosts:  the join command printed by hive init
+  any host:     hive status
 
-Every command takes --help and --output json.`,
+Every command accepts --help and --output json.`,
 		Version:              node.Version,
 		EnableBashCompletion: true,
 		ExitErrHandler:       func(*cli.Context, error) {},
 		OnUsageError:         onUsageError,
 		Action:               chooseCommand,
 		Commands: []*cli.Command{
-			setupCommand(), initCommand(), joinCommand(), adminCommand(),
-			runCommand(), stopCommand(), configCommand(),
-			statusCommand(), doctorCommand(), consoleCommand(), clusterCommand(), accountCommand(), auditCommand(), eventsCommand(), notificationTargetCommand(), scrubCommand(), unreadableCommand(), instanceCommand(),
-			raftCommand(), nodeCommand(), placementCommand(), upgradeCommand(), recoverCommand(), networkCommand(), tokenCommand(), keyCommand(),
-			kmsCommand(),
-			metricsCommand(), topCommand(), debugCommand(), logLevelCommand(),
-			diskCommand(),
-			devCommand(), awsCommand(), s3Command(), imageCommand(),
-			replicationCommand(), replicationTargetCommand(), backupCommand(),
-			completionCommand(), versionCommand(), execGuestCommand(), keepLeasesCommand(),
+			devCommand(), setupCommand(), initCommand(), joinCommand(), adminCommand(), tokenCommand(),
+			runCommand(), stopCommand(), configCommand(), clusterCommand(), nodeCommand(), raftCommand(),
+			upgradeCommand(), backupCommand(), recoverCommand(), statusCommand(), doctorCommand(), topCommand(),
+			metricsCommand(), eventsCommand(), logLevelCommand(), debugCommand(),
+			instanceCommand(), imageCommand(),
+			s3Command(), diskCommand(), placementCommand(), scrubCommand(), unreadableCommand(),
+			replicationCommand(), replicationTargetCommand(), notificationTargetCommand(),
+			networkCommand(),
+			accountCommand(), awsCommand(), consoleCommand(), auditCommand(), keyCommand(), kmsCommand(),
+			completionCommand(), versionCommand(), manualCommand(), execGuestCommand(), keepLeasesCommand(),
 		},
 	}
-	app.Commands = append(app.Commands, buildCommands()...)
 	complete(app.Commands)
 	return app
 }
+
+// groupHelp lists subcommands without categories. urfave/cli initializes those only for the command that runs, so its
+// default template fails for `hive help node`.
+var groupHelp = strings.Replace(cli.SubcommandHelpTemplate, "visibleCommandCategory", "visibleCommand", 1)
 
 // complete sets the properties that all commands share.
 func complete(cmds []*cli.Command) {
@@ -107,6 +108,7 @@ func complete(cmds []*cli.Command) {
 		c.OnUsageError = onUsageError
 		switch {
 		case len(c.Subcommands) > 0:
+			c.CustomHelpTemplate = groupHelp
 			if complete(c.Subcommands); c.Action != nil { // it also does something by itself
 				c.Flags = append(c.Flags, outputFlag())
 				continue
@@ -149,16 +151,16 @@ func chooseCommand(c *cli.Context) error {
 	if near := cli.SuggestCommand(c.Command.Subcommands, c.Args().First()); near != "" && !strings.Contains(near, `""`) { // the library names "" when nothing is near
 		hint = " " + near
 	}
-	return usagef("there is no command %q.%s See `%s --help`", c.Args().First(), hint, helpName(c))
+	return usagef("unknown command %q.%s See `%s --help`", c.Args().First(), hint, helpName(c))
 }
 
 // arguments checks the number of arguments.
 func arguments(c *cli.Context, least, most int) error {
 	switch n := c.NArg(); {
 	case n < least:
-		return usagef("`%s` needs %s: see `%s --help`", helpName(c), c.Command.ArgsUsage, helpName(c))
+		return usagef("`%s` requires %s: see `%s --help`", helpName(c), c.Command.ArgsUsage, helpName(c))
 	case n > most:
-		return usagef("`%s` does not take %q: see `%s --help`", helpName(c), c.Args().Get(most), helpName(c))
+		return usagef("`%s` does not accept the argument %q: see `%s --help`", helpName(c), c.Args().Get(most), helpName(c))
 	}
 	return nil
 }

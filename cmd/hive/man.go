@@ -1,5 +1,3 @@
-//go:build manual
-
 package main
 
 import (
@@ -7,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -15,147 +13,80 @@ import (
 	"hive/node"
 )
 
-// buildCommands adds `hive manual DIR`, which writes the man pages and the shells' completions below DIR, as they are
-// installed below share. Only a program that is built with the tag manual has it, and the Makefile uses that once.
-func buildCommands() []*cli.Command {
-	return []*cli.Command{{
-		Name: "manual", Hidden: true, ArgsUsage: "DIR",
+// manTemplate replaces the library's default, which lists all subcommands on one page without their descriptions.
+const manTemplate = `% {{.App.Name}} {{.SectionNum}} "" "Hive {{.App.Version}}" Hive
+
+# NAME
+{{.App.Name}} - {{.App.Usage}}
+
+# SYNOPSIS
+{{.App.UsageText}}
+{{with .App.Description}}
+# DESCRIPTION
+{{.}}
+{{end}}{{with .App.VisibleCommands}}
+# COMMANDS
+{{range .}}**{{$.App.Name}}-{{.Name}}**(1)
+: {{.Usage}}
+
+{{end}}{{end}}{{with .App.Metadata.options}}
+# OPTIONS
+{{range .}}{{.}}
+
+{{end}}{{end}}
+# EXIT STATUS
+0 on success, 1 on failure, 2 if the command line is invalid.
+`
+
+func manualCommand() *cli.Command {
+	return &cli.Command{
+		Name: "manual", Hidden: true, Usage: "write man pages and shell completions for packaging", ArgsUsage: "DIR",
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err
 			}
-			return writeShare(c.App, c.Args().First())
+			cli.MarkdownDocTemplate = manTemplate
+			app, dir := newApp(), c.Args().First() // unlike c.App, without the library's help command
+			root := &cli.Command{
+				Usage: app.Usage, ArgsUsage: "COMMAND", Description: app.Description, Subcommands: app.Commands,
+			}
+			return errors.Join(
+				writeManPages(dir, app.Name, root),
+				writeShared(dir, "bash-completion/completions/hive", bashCompletion),
+				writeShared(dir, "zsh/site-functions/_hive", zshCompletion),
+				writeShared(dir, "fish/vendor_completions.d/hive.fish", fishCompletion))
 		},
-	}}
-}
-
-func writeShare(app *cli.App, dir string) error {
-	files := map[string]string{
-		"bash-completion/completions/hive":    bashCompletion,
-		"zsh/site-functions/_hive":            zshCompletion,
-		"fish/vendor_completions.d/hive.fish": fishCompletion,
-	}
-	root := &cli.Command{Name: app.Name, Usage: app.Usage, Description: app.Description, Subcommands: app.Commands}
-	manualPages(root, nil, files)
-	var errs []error
-	for name, text := range files {
-		path := filepath.Join(dir, name)
-		errs = append(errs, os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644))
-	}
-	return errors.Join(errs...)
-}
-
-// manualPages adds the page of a command and those of its subcommands. parents are the words before its name.
-func manualPages(c *cli.Command, parents []string, files map[string]string) {
-	words := append(parents[:len(parents):len(parents)], c.Name)
-	files["man/man1/"+strings.Join(words, "-")+".1"] = manualPage(c, words)
-	for _, sub := range shown(c) {
-		manualPages(sub, words, files)
 	}
 }
 
-// manualPage returns a page in the language of man(7).
-func manualPage(c *cli.Command, words []string) string {
-	var p page
-	title := strings.Join(words, "-")
-	p.line(".TH %q 1 \"\" %q %q", strings.ToUpper(title), "Hive "+node.Version, "Hive")
-	p.line(".SH NAME\n%s \\- %s", escape(title), escape(c.Usage))
-	p.line(".SH SYNOPSIS\n.B %s", escape(strings.Join(words, " ")))
-	p.line("%s", escape(synopsis(c)))
-	if c.Description != "" {
-		p.line(".SH DESCRIPTION")
-		p.text(c.Description)
+// writeManPages writes the pages of a command and its subcommands. path is the full name, such as "hive node".
+func writeManPages(dir, path string, c *cli.Command) error {
+	var options []string
+	for _, f := range c.VisibleFlags() {
+		names, usage, _ := strings.Cut(f.String(), "\t")
+		options = append(options, fmt.Sprintf("**%s**\n: %s", names, usage))
 	}
-	if subs := shown(c); len(subs) > 0 {
-		p.line(".SH COMMANDS")
-		for _, sub := range subs {
-			p.line(".TP\n.BR %s (1)\n%s", escape(title+"-"+sub.Name), escape(sub.Usage))
-		}
+	page := cli.App{
+		Name: strings.ReplaceAll(path, " ", "-"), Version: node.Version, Usage: c.Usage,
+		UsageText:   fmt.Sprintf("**%s** [options] %s", path, c.ArgsUsage),
+		Description: indentedLines.ReplaceAllString(c.Description+"\n", "\n```\n$0```\n"),
+		Commands:    c.Subcommands, Metadata: map[string]any{"options": options},
 	}
-	if flags := c.VisibleFlags(); len(flags) > 0 {
-		p.line(".SH OPTIONS")
-		for _, f := range flags {
-			p.flag(f)
-		}
+	text, err := page.ToManWithSection(1)
+	if err != nil {
+		return err
 	}
-	if len(words) > 1 {
-		p.line(".SH SEE ALSO\n.BR %s (1)", escape(strings.Join(words[:len(words)-1], "-")))
-	} else {
-		p.line(".SH EXIT STATUS\n0: done. 1: failed. 2: the command line is invalid, and nothing was done.")
+	err = writeShared(dir, "man/man1/"+page.Name+".1", text)
+	for _, sub := range c.VisibleCommands() {
+		err = errors.Join(err, writeManPages(dir, path+" "+sub.Name, sub))
 	}
-	return p.String()
+	return err
 }
 
-// shown returns the subcommands that are in the help.
-func shown(c *cli.Command) []*cli.Command {
-	return slices.DeleteFunc(slices.Clone(c.Subcommands), func(sub *cli.Command) bool { return sub.Hidden || sub.Name == "help" })
-}
+// indentedLines matches the examples and tables in a description, which must keep their line breaks.
+var indentedLines = regexp.MustCompile(`(?m)(^ .*\n)+`)
 
-func synopsis(c *cli.Command) string {
-	switch {
-	case len(c.Subcommands) > 0:
-		return "COMMAND"
-	case c.SkipFlagParsing:
-		return c.ArgsUsage
-	}
-	return strings.TrimSpace("[OPTION …] " + c.ArgsUsage)
-}
-
-type page struct{ strings.Builder }
-
-func (p *page) line(format string, args ...any) { fmt.Fprintf(p, format+"\n", args...) }
-
-// text writes a description. Indented lines are examples and keep their breaks.
-func (p *page) text(s string) {
-	example := false
-	for line := range strings.Lines(s) {
-		line = strings.TrimRight(line, "\n")
-		if indented := strings.HasPrefix(line, " "); line != "" && indented != example {
-			example = indented
-			p.line("%s", map[bool]string{true: ".PP\n.nf", false: ".fi\n.PP"}[example])
-		}
-		switch {
-		case line != "":
-			p.line("%s", escape(line))
-		case !example:
-			p.line(".PP")
-		}
-	}
-	if example {
-		p.line(".fi")
-	}
-}
-
-// flag writes one option. Its usage has the name of its value in backquotes.
-func (p *page) flag(f cli.Flag) {
-	var names []string
-	for _, n := range f.Names() {
-		names = append(names, strings.Repeat("-", min(2, len(n)))+n)
-	}
-	doc, ok := f.(cli.DocGenerationFlag)
-	if !ok {
-		p.line(".TP\n.B %s", escape(strings.Join(names, ", ")))
-		return
-	}
-	usage, value := doc.GetUsage(), ""
-	if before, rest, ok := strings.Cut(usage, "`"); ok {
-		name, after, _ := strings.Cut(rest, "`")
-		usage, value = before+name+after, " "+name
-	}
-	if def := doc.GetDefaultText(); doc.TakesValue() && def != "" && !strings.Contains(usage, "(default") {
-		usage += " (default: " + strings.Trim(def, `"`) + ")"
-	}
-	if env := doc.GetEnvVars(); len(env) > 0 {
-		usage += " [$" + strings.Join(env, ", $") + "]"
-	}
-	p.line(".TP\n.B %s\n%s", escape(strings.Join(names, ", ")+value), escape(usage))
-}
-
-// escape keeps roff from reading a text as its own language.
-func escape(s string) string {
-	s = strings.NewReplacer(`\`, `\e`, "-", `\-`, "…", "...").Replace(s)
-	if strings.HasPrefix(s, ".") || strings.HasPrefix(s, "'") {
-		s = `\&` + s
-	}
-	return s
+func writeShared(dir, name, text string) error {
+	path := filepath.Join(dir, name)
+	return errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644))
 }

@@ -17,8 +17,9 @@ import (
 func metricsCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "metrics", Category: categoryLook, Usage: "show this node's metrics; have Prometheus read those of all nodes",
-		Description: `Prints what GET /-/metrics on an AWS port answers to those who have the token.
+		Name: "metrics", Category: categoryCluster, Usage: "show this node's metrics and configure Prometheus",
+		Description: `Prints the metrics that the API endpoint serves at GET /-/metrics to clients with the metrics
+token.
 
 Examples:
   hive metrics
@@ -64,15 +65,16 @@ type metricsTokenOptions struct {
 func metricsTokenCommand() *cli.Command {
 	var o metricsTokenOptions
 	return &cli.Command{
-		Name: "token", Usage: "print the token with which Prometheus reads the metrics of all nodes",
-		Description: `The cluster has one token. The first call makes it. It opens nothing but the metrics.
+		Name: "token", Usage: "print the bearer token for scraping metrics",
+		Description: `The cluster has one metrics token, created on first use. It grants access to metrics only.
 
 Examples:
   hive metrics token > /etc/prometheus/hive.token
   hive metrics token --rotate`,
 		Flags: []cli.Flag{
 			dirFlag(&o.dir),
-			&cli.BoolFlag{Name: "rotate", Usage: "make another token; the old one is refused at once", Destination: &o.rotate},
+			&cli.BoolFlag{Name: "rotate", Usage: "create a new token and revoke the old one immediately",
+				Destination: &o.rotate},
 		},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
@@ -92,9 +94,9 @@ type metricsConfigOptions struct{ dir, files string }
 func metricsConfigCommand() *cli.Command {
 	var o metricsConfigOptions
 	return &cli.Command{
-		Name: "scrape-config", Usage: "print the block for prometheus.yml that reads the metrics of all nodes",
-		Description: `Print it again after a node has joined or left. With --files it also writes the two files that the
-block names, the token and the cluster's certificate, to that directory.
+		Name: "scrape-config", Usage: "print a Prometheus scrape configuration for all nodes",
+		Description: `Regenerate the configuration after adding or removing a node. --files also writes the token and
+CA certificate files that it refers to.
 
 Examples:
   hive metrics scrape-config
@@ -130,7 +132,8 @@ func runMetricsConfig(c *cli.Context, o metricsConfigOptions) error {
 		if err := writeScrapeFiles(where, made); err != nil {
 			return err
 		}
-		outputOf(c).say("hive: wrote %s and %s: Prometheus has to be able to read them", filepath.Join(where, scrapeTokenFile), filepath.Join(where, scrapeCAFile))
+		outputOf(c).say("hive: wrote %s and %s: make sure that Prometheus can read them",
+			filepath.Join(where, scrapeTokenFile), filepath.Join(where, scrapeCAFile))
 	}
 	config := scrapeConfig(made, where)
 	return outputOf(c).answer(map[string]any{"config": config, "targets": made.Targets}, func(w io.Writer) { fmt.Fprint(w, config) })

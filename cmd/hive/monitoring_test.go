@@ -128,7 +128,7 @@ func TestEveryAlertSaysWhatToDo(t *testing.T) {
 		}
 		for _, c := range all {
 			if !isCommand(newApp().Commands, strings.Fields(c[1])) {
-				t.Errorf("%s: there is no command hive %s", name, c[1])
+				t.Errorf("%s: unknown command hive %s", name, c[1])
 			}
 		}
 	}

@@ -17,9 +17,9 @@ const poolsPath = "/v1/network/pools"
 
 func networkCommand() *cli.Command {
 	return &cli.Command{
-		Name: "network", Category: categoryChange, Usage: "give instances public addresses, and see where packets stop",
+		Name: "network", Category: categoryNetwork, Usage: "manage public IP addresses and BGP, and analyze reachability",
 		Subcommands: []*cli.Command{{
-			Name: "pool", Usage: "add, list and remove ranges of public addresses",
+			Name: "pool", Usage: "manage public IP address pools",
 			Subcommands: []*cli.Command{poolAddCommand(), poolListCommand(), poolRemoveCommand()},
 		}, bgpCommand(), traceCommand()},
 	}
@@ -33,11 +33,14 @@ type poolOptions struct {
 func poolAddCommand() *cli.Command {
 	var o poolOptions
 	return &cli.Command{
-		Name: "add", Usage: "give accounts and their instances the addresses of a range", ArgsUsage: "RANGE",
-		Description: `Nothing else in your network may use these addresses. The node that runs an instance answers for its address.
-Accounts allocate addresses as Elastic IPs. Instances in subnets with MapPublicIpOnLaunch, such as the default ones,
-have one while they run. Security groups let nothing in until somebody permits it.
-VPCs that ask for an Amazon-provided IPv6 range get a /56 of an IPv6 prefix, or all of a smaller one.
+		Name: "add", Usage: "add a range of public IP addresses", ArgsUsage: "RANGE",
+		Description: `The addresses must not be used elsewhere in your network. Each address is served by the node
+that runs its instance. Accounts allocate addresses as Elastic IPs, and instances in subnets
+with MapPublicIpOnLaunch, such as default subnets, get one while they run. Security groups block
+inbound traffic until a rule allows it.
+
+A VPC that requests an Amazon-provided IPv6 CIDR block gets a /56 from an IPv6 pool, or the
+whole pool if it is smaller.
 
 Examples:
   hive network pool add 192.168.1.200-220
@@ -47,10 +50,14 @@ Examples:
   hive network pool add 192.0.2.0/28 --node a --interface eth1`,
 		Flags: []cli.Flag{
 			dirFlag(&o.dir),
-			&cli.StringFlag{Name: "zone", Usage: "only instances in `ZONE` can have them (default: all)", Destination: &o.zone},
-			&cli.StringFlag{Name: "node", Usage: "only instances on `NODE` can have them (default: all)", Destination: &o.node},
-			&cli.StringFlag{Name: "interface", Usage: "nodes answer for them on `INTERFACE` only (default: each on which neighbours can ask)", Destination: &o.link},
-			&cli.BoolFlag{Name: "elastic-only", Usage: "only Elastic IPs come from it: no instance gets an address when it starts", Destination: &o.elastic},
+			&cli.StringFlag{Name: "zone", Usage: "restrict the pool to instances in `ZONE` (default: all)",
+				Destination: &o.zone},
+			&cli.StringFlag{Name: "node", Usage: "restrict the pool to instances on `NODE` (default: all)",
+				Destination: &o.node},
+			&cli.StringFlag{Name: "interface",
+				Usage: "announce the addresses only on `INTERFACE` (default: all suitable interfaces)", Destination: &o.link},
+			&cli.BoolFlag{Name: "elastic-only", Usage: "use the pool only for Elastic IPs, not for auto-assigned addresses",
+				Destination: &o.elastic},
 		},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
@@ -70,7 +77,7 @@ Examples:
 func poolListCommand() *cli.Command {
 	var o poolOptions
 	return &cli.Command{
-		Name: "list", Usage: "list the ranges, with how many of their addresses are in use",
+		Name: "list", Usage: "list address pools and their usage",
 		Description: `Examples:
   hive network pool list
   hive network pool list --output json`,
@@ -84,7 +91,7 @@ func poolListCommand() *cli.Command {
 				return err
 			}
 			return outputOf(c).answer(pools, func(w io.Writer) {
-				row(w, "RANGE", "SIZE", "USED", "WHERE", "FOR")
+				row(w, "RANGE", "SIZE", "USED", "SCOPE", "USED FOR")
 				for _, p := range pools {
 					users := "instances and Elastic IPs"
 					if p.Elastic {
@@ -104,7 +111,7 @@ func poolListCommand() *cli.Command {
 func poolPlace(p admin.AddressPool) string {
 	place := cmp.Or(string(p.Node), p.Zone, "all")
 	if p.Interface != "" {
-		place += " by " + p.Interface
+		place += " via " + p.Interface
 	}
 	return place
 }
@@ -123,7 +130,7 @@ func poolSize(p admin.AddressPool) string {
 func poolRemoveCommand() *cli.Command {
 	var o poolOptions
 	return &cli.Command{
-		Name: "remove", Usage: "take back a range that nobody has an address of", ArgsUsage: "RANGE",
+		Name: "remove", Usage: "remove an unused address pool", ArgsUsage: "RANGE",
 		Description: `Examples:
   hive network pool list
   hive network pool remove 192.168.1.200-220`,

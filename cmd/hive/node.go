@@ -11,7 +11,7 @@ import (
 
 func nodeCommand() *cli.Command {
 	return &cli.Command{
-		Name: "node", Category: categoryChange, Usage: "list the nodes, drain or remove one",
+		Name: "node", Category: categoryCluster, Usage: "list, cordon, drain and remove nodes",
 		Subcommands: []*cli.Command{nodeListCommand(), nodeCordonCommand(), nodeUncordonCommand(), nodeDrainCommand(), nodeUndrainCommand(), nodeRemoveCommand()},
 	}
 }
@@ -54,16 +54,17 @@ func runNodeList(c *cli.Context, o nodeListOptions) error {
 func nodeRemoveCommand() *cli.Command {
 	var o changeOptions
 	return &cli.Command{
-		Name: "remove", Usage: "remove a node from the cluster for good", ArgsUsage: "NODE",
-		Description: `The node leaves the Raft groups, the members and the settings, and its certificate is no
-longer accepted. What it does to quorum and to the data is told first. Drain the node before, then nothing is
-lost: hive node drain.
+		Name: "remove", Usage: "permanently remove a node from the cluster", ArgsUsage: "NODE",
+		Description: `Removes the node from the Raft groups, membership and settings, and revokes its certificate. The
+effect on quorum and data is shown before you confirm. To avoid data loss, run hive node drain
+first.
 
 Examples:
   hive node remove node3
   hive node remove node3 --yes --force`,
 		Flags: []cli.Flag{dirFlag(&o.dir), yesFlag(&o.yes),
-			&cli.BoolFlag{Name: "force", Usage: "also when it holds shards that the others lack", Destination: &o.force}},
+			&cli.BoolFlag{Name: "force", Usage: "remove the node even if it has shards that no other node has",
+				Destination: &o.force}},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err

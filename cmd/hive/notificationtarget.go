@@ -17,7 +17,7 @@ const targetPath = "/v1/notification-targets"
 
 func notificationTargetCommand() *cli.Command {
 	return &cli.Command{
-		Name: "notification-target", Usage: "where buckets can have event notifications sent", Category: categoryChange,
+		Name: "notification-target", Usage: "manage targets for S3 event notifications", Category: categoryStorage,
 		Subcommands: []*cli.Command{targetAddCommand(), targetListCommand(), targetTestCommand(), targetRemoveCommand()},
 	}
 }
@@ -26,28 +26,30 @@ func targetAddCommand() *cli.Command {
 	var dir, webhook, natsURL, tokenFile, account string
 	var in admin.NotificationTarget
 	return &cli.Command{
-		Name: "add", Usage: "let buckets have event notifications sent to a webhook or to NATS", ArgsUsage: "NAME",
-		Description: `Buckets name the target as if it were a queue, a topic or a function: 'hive notification-target list' shows the ARNs.
-A webhook gets a POST for each message and takes it with any status 2xx.
+		Name: "add", Usage: "add a webhook or NATS target", ArgsUsage: "NAME",
+		Description: `Buckets refer to the target by a queue, topic or function ARN; hive notification-target list
+shows the ARNs. A webhook receives one POST per message and acknowledges it with any 2xx status.
 
 Examples:
   hive notification-target add thumbnails --webhook https://example.com/hook --token-file token
   hive notification-target add audit --nats nats://user:password@example.com:4222 --subject audit.s3 --account 123456789012`,
 		Flags: []cli.Flag{
 			dirFlag(&dir),
-			&cli.StringFlag{Name: "webhook", Usage: "`URL` that gets the messages by HTTP", Destination: &webhook},
-			&cli.StringFlag{Name: "token", Usage: "`TOKEN` that the webhook expects in Authorization: Bearer", Destination: &in.Token},
-			&cli.StringFlag{Name: "token-file", Usage: "`FILE` with that token", Destination: &tokenFile},
+			&cli.StringFlag{Name: "webhook", Usage: "webhook `URL`", Destination: &webhook},
+			&cli.StringFlag{Name: "token", Usage: "bearer `TOKEN` for the webhook", Destination: &in.Token},
+			&cli.StringFlag{Name: "token-file", Usage: "`FILE` with the bearer token", Destination: &tokenFile},
 			&cli.StringFlag{Name: "nats", Usage: "`URL` of a NATS server", Destination: &natsURL},
-			&cli.StringFlag{Name: "subject", Usage: "`SUBJECT` of the messages in NATS", Destination: &in.Subject},
-			&cli.StringFlag{Name: "account", Usage: "only buckets of the account `ID` may use it (default: all)", Destination: &account},
+			&cli.StringFlag{Name: "subject", Usage: "NATS `SUBJECT` to publish to", Destination: &in.Subject},
+			&cli.StringFlag{Name: "account", Usage: "restrict the target to buckets of this account `ID` (default: all)",
+				Destination: &account},
 		},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err
 			}
 			if (webhook == "") == (natsURL == "") || in.Token != "" && tokenFile != "" {
-				return usagef("`%s` needs either --webhook or --nats, and at most one token: see `%s --help`", helpName(c), helpName(c))
+				return usagef("`%s` requires either --webhook or --nats, and at most one token: see `%s --help`",
+					helpName(c), helpName(c))
 			}
 			in.Name, in.Account, in.Kind, in.URL = c.Args().First(), fsm.AccountID(account), fsm.TargetWebhook, webhook
 			if natsURL != "" {
@@ -67,7 +69,7 @@ Examples:
 				return err
 			}
 			return outputOf(c).answer(made, func(w io.Writer) {
-				fmt.Fprintf(w, "added %s: buckets name it by one of\n  %s\n", made.Name, strings.Join(made.ARNs, "\n  "))
+				fmt.Fprintf(w, "added %s: buckets can use any of these ARNs\n  %s\n", made.Name, strings.Join(made.ARNs, "\n  "))
 			})
 		},
 	}
@@ -76,7 +78,7 @@ Examples:
 func targetListCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "list", Usage: "list the targets and the messages that wait for them",
+		Name: "list", Usage: "list targets and their pending messages",
 		Description: `Examples:
   hive notification-target list
   hive notification-target list --output json`,
@@ -90,7 +92,7 @@ func targetListCommand() *cli.Command {
 				return err
 			}
 			return outputOf(c).answer(targets, func(w io.Writer) {
-				row(w, "NAME", "KIND", "URL", "ACCOUNT", "WAITING", "DROPPED", "PROBLEM")
+				row(w, "NAME", "KIND", "URL", "ACCOUNT", "PENDING", "DROPPED", "PROBLEM")
 				for _, t := range targets {
 					account, problem := string(t.Account), t.Problem
 					if account == "" {
@@ -123,9 +125,9 @@ func targetTestCommand() *cli.Command {
 				return err
 			}
 			if !done.Taken {
-				return fmt.Errorf("%s has not taken the message: %s", name, done.Problem)
+				return fmt.Errorf("%s did not accept the message: %s", name, done.Problem)
 			}
-			return outputOf(c).answer(done, func(w io.Writer) { fmt.Fprintf(w, "%s has taken the message\n", name) })
+			return outputOf(c).answer(done, func(w io.Writer) { fmt.Fprintf(w, "%s accepted the message\n", name) })
 		},
 	}
 }
@@ -133,8 +135,8 @@ func targetTestCommand() *cli.Command {
 func targetRemoveCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "remove", Usage: "remove a target and the messages that wait for it", ArgsUsage: "NAME",
-		Description: `Buckets that still name the target send nothing there any more.
+		Name: "remove", Usage: "remove a target and discard its pending messages", ArgsUsage: "NAME",
+		Description: `Buckets that still refer to the target stop sending notifications to it.
 
 Examples:
   hive notification-target remove thumbnails`,

@@ -14,10 +14,10 @@ import (
 
 func outputFlag() cli.Flag {
 	return &cli.StringFlag{
-		Name: "output", Aliases: []string{"o"}, Value: "text", Usage: "`FORMAT` of the answer: text or json",
+		Name: "output", Aliases: []string{"o"}, Value: "text", Usage: "output `FORMAT`: text or json",
 		Action: func(_ *cli.Context, v string) error {
 			if v != "text" && v != "json" {
-				return usagef("--output %q: give text or json", v)
+				return usagef("invalid --output %q: expected text or json", v)
 			}
 			return nil
 		},
@@ -72,7 +72,7 @@ func (o output) fail(err error) {
 		Error string `json:"error"`
 	}{err.Error()})
 	if merr != nil {
-		raw = []byte(`{"error":"the error's text cannot be shown as JSON"}`)
+		raw = []byte(`{"error":"cannot encode the error as JSON"}`)
 	}
 	fmt.Fprintf(o.err, "%s\n", raw)
 }

@@ -15,7 +15,7 @@ import (
 const pidName = "hive.pid"
 
 // errRunning means that the daemon of the directory is already running.
-var errRunning = errors.New("the node's daemon is running already")
+var errRunning = errors.New("the node's daemon is already running")
 
 // lockPID makes this process the daemon of the node in dir until the file is closed. No other code may open the file
 // for writing: a POSIX lock is released with the first close in its process.

@@ -16,19 +16,20 @@ const placementPath = "/v1/placement"
 
 func placementCommand() *cli.Command {
 	return &cli.Command{
-		Name: "placement", Category: categoryChange, Usage: "spread objects over the nodes",
-		Description: `A node that joins later keeps no objects until they are spread again. Objects stay readable and writable
-meanwhile. Nodes copy at most 64 MiB a second.`,
+		Name: "placement", Category: categoryStorage, Usage: "rebalance object data across nodes",
+		Description: `A node added to an existing cluster stores no objects until you rebalance. Objects remain
+readable and writable during rebalancing. Nodes copy at most 64 MiB/s.`,
 		Subcommands: []*cli.Command{
 			placementPlanCommand(), placementApplyCommand(), placementStatusCommand(), placementGrowCommand(), placementColdCommand(),
-			placementSwitchCommand(admin.PlacementPause, "begin no further moves"), placementSwitchCommand(admin.PlacementResume, "go on after a pause"),
+			placementSwitchCommand(admin.PlacementPause, "pause rebalancing after the current moves"),
+			placementSwitchCommand(admin.PlacementResume, "resume rebalancing"),
 		},
 	}
 }
 
 // withoutFlag names nodes that are to keep no objects.
 func withoutFlag() *cli.StringSliceFlag {
-	return &cli.StringSliceFlag{Name: "without", Usage: "take all objects from `NODE`; can be repeated"}
+	return &cli.StringSliceFlag{Name: "without", Usage: "evacuate all objects from `NODE`; can be repeated"}
 }
 
 func withoutOf(c *cli.Context) (out []fsm.NodeID) {
@@ -49,7 +50,7 @@ func planOf(c *cli.Context, dir string) (p admin.Placement, err error) {
 func placementPlanCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "plan", Usage: "show what `hive placement apply` would move",
+		Name: "plan", Usage: "preview the moves of a rebalance",
 		Description: `Examples:
   hive placement plan
   hive placement plan --without node2`,
@@ -71,9 +72,9 @@ func placementApplyCommand() *cli.Command {
 	var dir string
 	var yes bool
 	return &cli.Command{
-		Name: "apply", Usage: "spread the objects evenly over the nodes, with zones apart",
-		Description: `The command returns at once, and the nodes go on by themselves. Before you remove a node, take its objects
-away with --without, and wait until it has no places.
+		Name: "apply", Usage: "rebalance objects evenly across nodes and zones",
+		Description: `The command returns immediately, and rebalancing continues in the background. Before you remove
+a node, evacuate it with --without and wait until it has no shard slots.
 
 Examples:
   hive placement apply
@@ -87,7 +88,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			outputOf(c).say("%s to move, about %s", words.Plural(plan.Moves, "shard")+" of partitions", words.Size(plan.Bytes))
+			outputOf(c).say("%s to move, about %s", words.Plural(plan.Moves, "shard slot"), words.Size(plan.Bytes))
 			if err := confirm(c, yes); err != nil {
 				return err
 			}
@@ -99,7 +100,7 @@ Examples:
 func placementStatusCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "status", Usage: "show which nodes keep objects, and what still has to move",
+		Name: "status", Usage: "show data distribution and rebalancing progress",
 		Description: `Examples:
   hive placement status
   hive placement status --output json`,
@@ -121,16 +122,18 @@ func placementGrowCommand() *cli.Command {
 	var dir string
 	var yes bool
 	return &cli.Command{
-		Name: "grow", Usage: "give each object as many shards as the nodes allow",
-		Description: `A cluster of one node keeps one copy of each object. With three nodes, objects can survive the loss of any one,
-and with five, of any two. The objects that exist get further shards, and take more room than new ones. This cannot be undone.
+		Name: "grow", Usage: "switch to the widest erasure coding profile that the nodes support",
+		Description: `A single-node cluster stores one copy of each object. With three nodes, objects can survive the
+loss of any one node; with five, of any two. Existing objects get additional shards and use more
+space than new ones. This cannot be undone.
 
 Examples:
   hive placement grow
   hive placement grow --yes`,
 		Flags: []cli.Flag{dirFlag(&dir), yesFlag(&yes)},
 		Action: func(c *cli.Context) error {
-			return widen(c, dir, yes, admin.PlacementGrow, "from %s to %s, for ever", func(p admin.Placement) string { return p.Growth })
+			return widen(c, dir, yes, admin.PlacementGrow, "the profile will change from %s to %s; this cannot be undone",
+				func(p admin.Placement) string { return p.Growth })
 		},
 	}
 }
@@ -139,16 +142,19 @@ func placementColdCommand() *cli.Command {
 	var dir string
 	var yes bool
 	return &cli.Command{
-		Name: "cold", Usage: "add places in which objects of cold storage classes take less room",
-		Description: `With eight nodes, such objects take 1.33 bytes for each byte instead of 1.67, and survive the same losses. In three
-zones it takes nine nodes, and they take 1.5. The cluster then always needs that many nodes: this cannot be undone.
+		Name: "cold", Usage: "enable a more space-efficient profile for cold storage classes",
+		Description: `With eight nodes, the storage overhead of cold objects drops from 1.67x to 1.33x with the same
+fault tolerance. Three zones require nine nodes, for an overhead of 1.5x. The cluster then
+always needs that many nodes. This cannot be undone.
 
 Examples:
   hive placement cold
   hive placement cold --yes`,
 		Flags: []cli.Flag{dirFlag(&dir), yesFlag(&yes)},
 		Action: func(c *cli.Context) error {
-			return widen(c, dir, yes, admin.PlacementCold, "cold objects go from %s to %s, for ever", func(p admin.Placement) string { return p.ColdGrowth })
+			return widen(c, dir, yes, admin.PlacementCold,
+				"the profile of cold objects will change from %s to %s; this cannot be undone",
+				func(p admin.Placement) string { return p.ColdGrowth })
 		},
 	}
 }
@@ -202,14 +208,14 @@ func answerPlacement(c *cli.Context, p admin.Placement) error {
 		for _, n := range p.Nodes {
 			all += n.After
 		}
-		row(w, "NODE", "ZONE", "PLACES", "AFTER", "SHARE", "HOLDS", "FULL", "")
+		row(w, "NODE", "ZONE", "SLOTS", "TARGET", "SHARE", "CAPACITY", "USED", "")
 		for _, n := range p.Nodes {
 			note := ""
 			if n.Without {
-				note = "is to keep no objects"
+				note = "excluded from placement"
 			}
 			if n.Replaced {
-				note = "was away for long: others have its places"
+				note = "down too long: slots reassigned"
 			}
 			holds, full := "-", "-"
 			if n.Holds > 0 {
@@ -219,13 +225,13 @@ func answerPlacement(c *cli.Context, p admin.Placement) error {
 		}
 		fmt.Fprintf(w, "%s, %s: %d being copied, %d to move (about %s)\n", p.Profile, p.State, p.Moving, p.Moves, words.Size(p.Bytes))
 		if p.Growth != "" {
-			fmt.Fprintf(w, "The nodes allow %s: `hive placement grow`\n", p.Growth)
+			fmt.Fprintf(w, "There are enough nodes for %s: run `hive placement grow`\n", p.Growth)
 		}
 		if p.Cold != "" {
-			fmt.Fprintf(w, "Objects of cold storage classes get %s\n", p.Cold)
+			fmt.Fprintf(w, "Cold storage classes use %s\n", p.Cold)
 		}
 		if p.ColdGrowth != "" {
-			fmt.Fprintf(w, "The nodes allow %s for objects of cold storage classes: `hive placement cold`\n", p.ColdGrowth)
+			fmt.Fprintf(w, "There are enough nodes for %s for cold storage classes: run `hive placement cold`\n", p.ColdGrowth)
 		}
 	})
 }

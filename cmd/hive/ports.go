@@ -22,7 +22,7 @@ func checkPorts(ip string) error {
 			err = l.Close()
 		}
 		if errors.Is(err, syscall.EADDRINUSE) {
-			return fmt.Errorf("port %s of %s is in use%s: end that first", port, ip, portOwner(ip, port))
+			return fmt.Errorf("port %s of %s is in use%s: stop that process first", port, ip, portOwner(ip, port))
 		}
 		if err != nil {
 			return fmt.Errorf("port %s of %s cannot be opened: %w", port, ip, err)
@@ -53,7 +53,7 @@ func portOwner(ip, port string) string {
 		}
 		return fmt.Sprintf(" by process %s (%s)", pid, strings.TrimSpace(strings.ReplaceAll(string(cmdline), "\x00", " ")))
 	}
-	return " by a process that this user may not see"
+	return " by another user's process"
 }
 
 // listeners adds to into the inodes of the sockets that listen on ip and port, or on all addresses. Without an ip, any address counts. The format is

@@ -12,15 +12,16 @@ import (
 
 func raftCommand() *cli.Command {
 	return &cli.Command{
-		Name: "raft", Category: categoryChange, Usage: "look at the Raft groups and change who votes",
+		Name: "raft", Category: categoryCluster, Usage: "inspect Raft groups and manage voters",
 		Subcommands: []*cli.Command{
 			listPeersCommand(),
-			raftChange("promote", admin.Promote, "make a non-voter a voter",
-				`The node keeps its vote until it is demoted.`),
-			raftChange("demote", admin.Demote, "make a voter a non-voter",
-				`The node goes on to receive everything. Refused when it would lose quorum.`),
-			raftChange("remove-peer", admin.RemovePeer, "take a node out of the Raft groups",
-				`The node stays a member of the cluster; promote brings it back. To remove it altogether: hive node remove.`),
+			raftChange("promote", admin.Promote, "promote a non-voter to voter",
+				"The node remains a voter until it is demoted."),
+			raftChange("demote", admin.Demote, "demote a voter to non-voter",
+				"The node continues to replicate the log. The command fails if quorum would be lost."),
+			raftChange("remove-peer", admin.RemovePeer, "remove a node from the Raft groups",
+				`The node remains a cluster member; hive raft promote adds it back. To remove it from the
+cluster, use hive node remove.`),
 			transferCommand(),
 		},
 	}
@@ -31,7 +32,7 @@ type listPeersOptions struct{ dir string }
 func listPeersCommand() *cli.Command {
 	var o listPeersOptions
 	return &cli.Command{
-		Name: "list-peers", Usage: "show every Raft group as all its servers report it",
+		Name: "list-peers", Usage: "list the peers of every Raft group",
 		Description: `Examples:
   hive raft list-peers
   hive raft list-peers --output json`,
@@ -67,7 +68,7 @@ func raftChange(name, action, usage, more string) *cli.Command {
 	return &cli.Command{
 		Name: name, Usage: usage, ArgsUsage: "NODE",
 		Description: more + `
-What it does to quorum is told first.
+The effect on quorum is shown before you confirm.
 
 Examples:
   hive raft ` + name + ` node2
@@ -85,14 +86,15 @@ Examples:
 func transferCommand() *cli.Command {
 	var o changeOptions
 	return &cli.Command{
-		Name: "transfer-leadership", Usage: "let another node lead", ArgsUsage: "[NODE]",
-		Description: `Without NODE the Raft groups choose. What it does is told first.
+		Name: "transfer-leadership", Usage: "transfer leadership to another node", ArgsUsage: "[NODE]",
+		Description: `Without NODE, each Raft group selects its new leader. The effect is shown before you confirm.
 
 Examples:
   hive raft transfer-leadership node2
   hive raft transfer-leadership --group index-0 --yes`,
 		Flags: []cli.Flag{dirFlag(&o.dir), yesFlag(&o.yes),
-			&cli.StringFlag{Name: "group", Usage: "only this `GROUP`: control, index-0, … (default: all)", Destination: &o.group}},
+			&cli.StringFlag{Name: "group", Usage: "limit to this Raft `GROUP`: control, index-0, … (default: all)",
+				Destination: &o.group}},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 1); err != nil {
 				return err

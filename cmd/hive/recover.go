@@ -22,11 +22,13 @@ type recoverOptions struct {
 func recoverCommand() *cli.Command {
 	var o recoverOptions
 	return &cli.Command{
-		Name: "recover", Category: categoryChange, Usage: "go on with the surviving nodes after a majority was lost for good",
-		Description: `For a cluster without a leader whose missing nodes will never come back. First start every node that can still
-start: each may have what the others lack. The command shows what will be missing, and asks.
-It removes the lost nodes for good: one that comes back stops, until it joins again with a new token.
-Power off lost hosts that may still run: their guests could otherwise run twice.
+		Name: "recover", Category: categoryCluster, Usage: "recover the cluster after a permanent loss of quorum",
+		Description: `Use this command only if the cluster has no leader and the missing nodes will never return.
+First start every node that you can, because each may have data that the others lack. The
+command shows what will be lost and asks for confirmation.
+
+Lost nodes are removed permanently: a node that returns shuts down and must rejoin with a new
+token. Power off lost hosts that may still be running, or their instances could run twice.
 
 Examples:
   hive recover --plan
@@ -71,15 +73,17 @@ func runRecover(c *cli.Context, o recoverOptions) error {
 	}
 	bar := out.progress(0)
 	defer bar.close()
-	bar.show(0, "the surviving nodes restart")
-	ctx, cancel := context.WithTimeoutCause(c.Context, o.timeout, errors.New("the nodes have begun, but do not serve yet: see `hive status`"))
+	bar.show(0, "restarting the surviving nodes")
+	ctx, cancel := context.WithTimeoutCause(c.Context, o.timeout,
+		errors.New("recovery has started, but the nodes are not ready yet: see `hive status`"))
 	defer cancel()
 	if err := awaitRecovery(ctx, d, len(p.Survivors)); err != nil {
 		return err
 	}
 	bar.close()
 	return out.answer(p, func(w io.Writer) {
-		fmt.Fprintf(w, "The cluster goes on with %s. `hive status` tells what is repaired, and `hive unreadable` names what is lost.\n", words.Listed(p.Survivors))
+		fmt.Fprintf(w, "The cluster was recovered with %s. `hive status` shows repair progress, "+
+			"and `hive unreadable` lists lost data.\n", words.Listed(p.Survivors))
 	})
 }
 
@@ -107,26 +111,27 @@ func awaitRecovery(ctx context.Context, d daemonClient, survivors int) error {
 
 func printRecovery(w io.Writer, p admin.Recovery) {
 	if p.Refused != "" {
-		fmt.Fprintf(w, "Not needed, or not possible: %s.\n", p.Refused)
+		fmt.Fprintf(w, "Recovery is not needed or not possible: %s.\n", p.Refused)
 		return
 	}
-	fmt.Fprintf(w, "Lost for good: %s\nGo on: %s\n", words.Listed(p.Lost), words.Listed(p.Survivors))
+	fmt.Fprintf(w, "Lost nodes: %s\nSurviving nodes: %s\n", words.Listed(p.Lost), words.Listed(p.Survivors))
 	for _, g := range p.Groups {
-		fmt.Fprintf(w, "%s has %d of %s left, and goes on with the log of %s. What only lost nodes had confirmed is missing.\n",
+		fmt.Fprintf(w, "%s has %d of %s left and will continue from the log of %s. "+
+			"Writes acknowledged only by lost nodes will be missing.\n",
 			g.Group, g.Alive, words.Plural(g.Voters, "voter"), g.Head)
 	}
 	switch {
 	case p.LostPartitions == 0:
-		fmt.Fprintln(w, "Objects: all can be read.")
+		fmt.Fprintln(w, "Objects: all are readable.")
 	default:
-		fmt.Fprintf(w, "Objects: up to %.1f %% cannot be read any more (%d of %d partitions have too few shards).\n",
+		fmt.Fprintf(w, "Objects: up to %.1f%% are unreadable (%d of %d partitions have too few shards).\n",
 			100*float64(p.LostPartitions)/float64(p.Partitions), p.LostPartitions, p.Partitions)
 	}
 	if len(p.WeakLogs) > 0 {
-		fmt.Fprintf(w, "Volumes: the last writes to these may be missing: %s\n", words.Listed(p.WeakLogs))
+		fmt.Fprintf(w, "Volumes that may lose recent writes: %s\n", words.Listed(p.WeakLogs))
 	}
 	if len(p.LostLogs) > 0 {
-		fmt.Fprintf(w, "Volumes: these fall back to their last checkpoint: %s\n", words.Listed(p.LostLogs))
+		fmt.Fprintf(w, "Volumes that revert to their last checkpoint: %s\n", words.Listed(p.LostLogs))
 	}
 	if p.Instances > 0 {
 		fmt.Fprintf(w, "Instances: %d ran on lost nodes.\n", p.Instances)

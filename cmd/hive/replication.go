@@ -13,7 +13,7 @@ import (
 
 func replicationCommand() *cli.Command {
 	return &cli.Command{
-		Name: "replication", Usage: "see and repeat the replication of buckets", Category: categoryLook,
+		Name: "replication", Usage: "monitor and resync bucket replication", Category: categoryStorage,
 		Subcommands: []*cli.Command{replicationStatusCommand(), replicationResyncCommand()},
 	}
 }
@@ -21,7 +21,7 @@ func replicationCommand() *cli.Command {
 func replicationStatusCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "status", Usage: "list the buckets whose copies are due, and the progress of resyncs",
+		Name: "status", Usage: "show pending replication and resync progress",
 		Description: `Examples:
   hive replication status
   hive replication status --output json`,
@@ -40,7 +40,7 @@ func replicationStatusCommand() *cli.Command {
 }
 
 func showReplications(w io.Writer, all []admin.Replication) {
-	row(w, "BUCKET", "TO", "DUE", "OLDEST", "RESYNC")
+	row(w, "BUCKET", "DESTINATION", "PENDING", "OLDEST", "RESYNC")
 	for _, r := range all {
 		resync := "-"
 		if r.Resync != nil {
@@ -66,13 +66,15 @@ func replicationResyncCommand() *cli.Command {
 	var dir string
 	var in admin.ReplicationResync
 	return &cli.Command{
-		Name: "resync", Usage: "copy the versions that a bucket had before its replication rules, and those whose copy has failed", ArgsUsage: "BUCKET",
-		Description: `It runs in the background, also if nodes restart. "hive replication status" shows its progress.
+		Name: "resync", Usage: "replicate object versions that predate the rules or failed to replicate", ArgsUsage: "BUCKET",
+		Description: `The resync runs in the background and survives node restarts. hive replication status shows its
+progress.
 
 Examples:
   hive replication resync photos
   hive replication resync photos --again`,
-		Flags: []cli.Flag{dirFlag(&dir), &cli.BoolFlag{Name: "again", Usage: "copy also the versions that have a copy", Destination: &in.Again}},
+		Flags: []cli.Flag{dirFlag(&dir),
+			&cli.BoolFlag{Name: "again", Usage: "include versions that are already replicated", Destination: &in.Again}},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err
@@ -82,7 +84,7 @@ Examples:
 				return err
 			}
 			return outputOf(c).answer(in, func(w io.Writer) {
-				fmt.Fprintf(w, "copying what %s has: `hive replication status` shows the progress\n", in.Bucket)
+				fmt.Fprintf(w, "resyncing %s: `hive replication status` shows the progress\n", in.Bucket)
 			})
 		},
 	}

@@ -17,22 +17,24 @@ const targetsPath = "/v1/replication/targets"
 
 func replicationTargetCommand() *cli.Command {
 	return &cli.Command{
-		Name: "replication-target", Usage: "register buckets elsewhere, to which buckets can be replicated", Category: categoryChange,
+		Name: "replication-target", Usage: "manage remote destinations for bucket replication", Category: categoryStorage,
 		Subcommands: []*cli.Command{replicationTargetAddCommand(), replicationTargetListCommand(), replicationTargetRemoveCommand(), replicationTargetTestCommand()},
 	}
 }
 
 func accountFlag(to *string) cli.Flag {
-	return &cli.StringFlag{Name: "account", Usage: "the `ACCOUNT` whose buckets are replicated (default: the first one)", Destination: to}
+	return &cli.StringFlag{Name: "account", Usage: "source `ACCOUNT` (default: the first account)", Destination: to}
 }
 
 func replicationTargetAddCommand() *cli.Command {
 	var dir, ca, account, name, secretFile string
 	var in admin.ReplicationTarget
 	return &cli.Command{
-		Name: "add", Usage: "register a bucket of another Hive, of AWS or of another S3 service", ArgsUsage: "BUCKET",
-		Description: `Replication rules can then name arn:aws:s3:::BUCKET. The bucket must exist and have versioning. The keys need the
-permissions s3:ReplicateObject, s3:ReplicateDelete and s3:ReplicateTags at another Hive, and those to write objects elsewhere.
+		Name: "add", Usage: "register a bucket in another Hive cluster, AWS or another S3 service", ArgsUsage: "BUCKET",
+		Description: `Replication rules can then use the destination arn:aws:s3:::BUCKET. The bucket must exist and
+have versioning enabled. In another Hive cluster, the credentials need s3:ReplicateObject,
+s3:ReplicateDelete and s3:ReplicateTags; in other services, they need permission to write
+objects.
 
 Examples:
   hive replication-target add copies --endpoint https://10.1.0.1:9999 --ca other-ca.pem --region ap-southeast-2 \
@@ -41,19 +43,22 @@ Examples:
 		Flags: []cli.Flag{
 			dirFlag(&dir), accountFlag(&account),
 			&cli.StringFlag{Name: "endpoint", Usage: "`URL` of the S3 service", Destination: &in.Endpoint},
-			&cli.StringFlag{Name: "region", Usage: "its `REGION`", Value: "us-east-1", Destination: &in.Region},
-			&cli.StringFlag{Name: "access-key", Usage: "`ID` of an access key there", Destination: &in.AccessKey},
-			&cli.StringFlag{Name: "secret-key", Usage: "its `SECRET`, which other users of this machine may see", Destination: &in.SecretKey},
-			&cli.StringFlag{Name: "secret-key-file", Usage: "`FILE` with the secret", Destination: &secretFile},
-			&cli.StringFlag{Name: "ca", Usage: "`FILE` with the CA of the endpoint's certificate (default: the CAs that the nodes trust)", Destination: &ca},
-			&cli.StringFlag{Name: "remote-bucket", Usage: "the bucket's `NAME` there, if it is not BUCKET", Destination: &name},
+			&cli.StringFlag{Name: "region", Usage: "`REGION` of the bucket", Value: "us-east-1", Destination: &in.Region},
+			&cli.StringFlag{Name: "access-key", Usage: "access key `ID` for the bucket", Destination: &in.AccessKey},
+			&cli.StringFlag{Name: "secret-key", Usage: "`SECRET` access key; may be visible to other users of this host",
+				Destination: &in.SecretKey},
+			&cli.StringFlag{Name: "secret-key-file", Usage: "`FILE` with the secret access key", Destination: &secretFile},
+			&cli.StringFlag{Name: "ca", Usage: "`FILE` with the endpoint's CA certificate (default: the nodes' trust stores)",
+				Destination: &ca},
+			&cli.StringFlag{Name: "remote-bucket", Usage: "`NAME` of the remote bucket (default: BUCKET)", Destination: &name},
 		},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err
 			}
 			if in.Endpoint == "" || in.AccessKey == "" || (in.SecretKey == "") == (secretFile == "") {
-				return usagef("`%s` needs --endpoint, --access-key, and --secret-key or --secret-key-file: see `%s --help`", helpName(c), helpName(c))
+				return usagef("`%s` requires --endpoint, --access-key, and --secret-key or --secret-key-file: see `%s --help`",
+					helpName(c), helpName(c))
 			}
 			for file, to := range map[string]*string{ca: &in.CA, secretFile: &in.SecretKey} {
 				if file == "" {
@@ -71,7 +76,8 @@ Examples:
 				return err
 			}
 			return outputOf(c).answer(made, func(w io.Writer) {
-				fmt.Fprintf(w, "added %s: replication rules of the account %s can name arn:aws:s3:::%s\n", made.Bucket, made.Account, made.Bucket)
+				fmt.Fprintf(w, "added %s: replication rules of account %s can use arn:aws:s3:::%s\n",
+					made.Bucket, made.Account, made.Bucket)
 			})
 		},
 	}
@@ -80,7 +86,7 @@ Examples:
 func replicationTargetListCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "list", Usage: "list the registered buckets",
+		Name: "list", Usage: "list replication targets",
 		Description: `Examples:
   hive replication-target list
   hive replication-target list --output json`,
@@ -106,7 +112,7 @@ func replicationTargetListCommand() *cli.Command {
 func replicationTargetRemoveCommand() *cli.Command {
 	var dir, account string
 	return &cli.Command{
-		Name: "remove", Usage: "forget a registered bucket; what was copied stays there", ArgsUsage: "BUCKET",
+		Name: "remove", Usage: "remove a replication target; existing replicas are kept", ArgsUsage: "BUCKET",
 		Description: `Examples:
   hive replication-target remove copies`,
 		Flags: []cli.Flag{dirFlag(&dir), accountFlag(&account)},
@@ -126,7 +132,7 @@ func replicationTargetRemoveCommand() *cli.Command {
 func replicationTargetTestCommand() *cli.Command {
 	var dir, account string
 	return &cli.Command{
-		Name: "test", Usage: "ask a registered bucket whether it can be used", ArgsUsage: "BUCKET",
+		Name: "test", Usage: "test the connection to a replication target", ArgsUsage: "BUCKET",
 		Description: `Examples:
   hive replication-target test copies`,
 		Flags: []cli.Flag{dirFlag(&dir), accountFlag(&account)},
@@ -140,7 +146,7 @@ func replicationTargetTestCommand() *cli.Command {
 				return err
 			}
 			return outputOf(c).answer(found, func(w io.Writer) {
-				fmt.Fprintf(w, "%s answers at %s and has versioning\n", found.Bucket, found.Endpoint)
+				fmt.Fprintf(w, "%s is reachable at %s and has versioning enabled\n", found.Bucket, found.Endpoint)
 			})
 		},
 	}

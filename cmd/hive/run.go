@@ -34,8 +34,10 @@ func (o logOptions) args() (args []string) {
 
 func (o *logOptions) flags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "log-level", EnvVars: []string{"HIVE_LOG_LEVEL"}, Value: "info", Usage: "least `LEVEL` that the daemon logs: debug, info, warn or error", Destination: &o.level},
-		&cli.StringFlag{Name: "log-format", EnvVars: []string{"HIVE_LOG_FORMAT"}, Value: "text", Usage: "`FORMAT` of the daemon's log: text or json", Destination: &o.format},
+		&cli.StringFlag{Name: "log-level", EnvVars: []string{"HIVE_LOG_LEVEL"}, Value: "info",
+			Usage: "minimum log `LEVEL`: debug, info, warn or error", Destination: &o.level},
+		&cli.StringFlag{Name: "log-format", EnvVars: []string{"HIVE_LOG_FORMAT"}, Value: "text",
+			Usage: "log `FORMAT`: text or json", Destination: &o.format},
 	}
 }
 
@@ -58,7 +60,7 @@ func (o *logOptions) follow(c *cli.Context, dir string) error {
 func (o logOptions) logger(w io.Writer, changeable *slog.LevelVar) (*slog.Logger, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(o.level)); err != nil {
-		return nil, usagef("--log-level %q: give debug, info, warn or error", o.level)
+		return nil, usagef("invalid --log-level %q: expected debug, info, warn or error", o.level)
 	}
 	opts := &slog.HandlerOptions{Level: level}
 	if changeable != nil {
@@ -71,15 +73,16 @@ func (o logOptions) logger(w io.Writer, changeable *slog.LevelVar) (*slog.Logger
 	case "json":
 		return slog.New(slog.NewJSONHandler(w, opts)), nil
 	}
-	return nil, usagef("--log-format %q: give text or json", o.format)
+	return nil, usagef("invalid --log-format %q: expected text or json", o.format)
 }
 
 func runCommand() *cli.Command {
 	var o runOptions
 	return &cli.Command{
-		Name: "run", Category: categoryDaemon, Usage: "run the daemon of a node in this process",
-		Description: `Runs the node that init or join has made in the directory, until SIGTERM or SIGINT. The log
-goes to stderr, or to the file of --log-file, which becomes FILE.1 at 32 MiB. --bind and --advertise are for a machine whose address has changed.
+		Name: "run", Category: categoryCluster, Usage: "run a node's daemon in the foreground",
+		Description: `Runs the node that init or join created in the data directory, until SIGTERM or SIGINT. Logs go
+to stderr or to --log-file, which is rotated to FILE.1 at 32 MiB. Use --bind and --advertise if
+the host's address has changed.
 
 Examples:
   hive run --hive-dir /var/lib/hive
@@ -87,12 +90,16 @@ Examples:
   hive run --hive-dir /var/lib/hive --bind 10.0.0.9`,
 		Flags: append([]cli.Flag{
 			dirFlag(&o.dir),
-			&cli.StringSliceFlag{Name: "cap", Usage: "start only these of the node's `CAPABILITIES`"},
-			&cli.StringFlag{Name: "bind", Usage: "`IP` of every port, instead of the one that the node has kept", Destination: &o.bind},
-			&cli.StringFlag{Name: "advertise", Usage: "`HOST` or IP under which the others reach this node now", Destination: &o.advertise},
-			&cli.StringSliceFlag{Name: "peer", Usage: "`HOST` or IP of another node, if the addresses of all have changed"},
-			&cli.StringSliceFlag{Name: "disk", Usage: "`DIRECTORY` where a disk of the node is mounted from now on, if that has changed"},
-			&cli.StringFlag{Name: "log-file", Usage: "`FILE` for the log, kept within 64 MiB with the one before it (default: stderr)", Destination: &o.log.file},
+			&cli.StringSliceFlag{Name: "cap", Usage: "enable only these of the node's `CAPABILITIES`"},
+			&cli.StringFlag{Name: "bind", Usage: "`IP` address to listen on, overriding the configuration",
+				Destination: &o.bind},
+			&cli.StringFlag{Name: "advertise", Usage: "new `HOST` name or IP address to advertise to other nodes",
+				Destination: &o.advertise},
+			&cli.StringSliceFlag{Name: "peer",
+				Usage: "`HOST` name or IP address of another node, if all addresses have changed"},
+			&cli.StringSliceFlag{Name: "disk", Usage: "new mount `DIRECTORY` of a data disk that has moved"},
+			&cli.StringFlag{Name: "log-file", Usage: "log to `FILE`, using at most 64 MiB with rotation (default: stderr)",
+				Destination: &o.log.file},
 		}, o.log.flags()...),
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
@@ -130,7 +137,7 @@ func beginAgain(args []string) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("begin again as %s: %w", exe, unix.Exec(exe, args, os.Environ()))
+	return fmt.Errorf("re-execute %s: %w", exe, unix.Exec(exe, args, os.Environ()))
 }
 
 // runOnce is runNode until the node ends or begins again.
@@ -161,7 +168,7 @@ func runOnce(c *cli.Context, o node.Options, log logOptions) (err error) {
 		return err
 	}
 	if unlogged != nil { // a full disk must not prevent the node from starting
-		o.Log.Error("the log goes to stderr", "err", unlogged)
+		o.Log.Error("logging to stderr", "err", unlogged)
 	}
 	lock, err := lockPID(o.Dir)
 	if err != nil {

@@ -18,11 +18,11 @@ import (
 
 func s3Command() *cli.Command {
 	return &cli.Command{
-		Name: "s3", Category: categoryMachine, Usage: "objects in bulk: copy, tag, lock, delete",
+		Name: "s3", Category: categoryStorage, Usage: "copy, tag, lock and delete objects in bulk",
 		Subcommands: []*cli.Command{{
-			Name: "batch", Usage: "do one thing with all objects of a bucket",
-			Description: `Each command but delete creates a job of S3 Batch Operations, waits for it and prints the objects that
-failed. Ctrl-C ends the waiting only; the job goes on.`,
+			Name: "batch", Usage: "run a batch operation on the objects in a bucket",
+			Description: `Every command except delete creates an S3 Batch Operations job, waits for it and prints the
+objects that failed. After Ctrl-C, the job continues in the background.`,
 			Subcommands: []*cli.Command{
 				s3CopyCommand(), s3TagCommand(), s3UntagCommand(), s3RetainCommand(), s3HoldCommand(), s3ReplicateCommand(), s3RestoreCommand(), s3DeleteCommand(),
 				s3JobsCommand(), s3WaitCommand(), s3CancelCommand(),
@@ -80,9 +80,10 @@ type s3Selection struct {
 
 func (s *s3Selection) flags(more ...cli.Flag) []cli.Flag {
 	return append(append([]cli.Flag{
-		&cli.StringFlag{Name: "prefix", Usage: "only keys that begin with `PREFIX`", Destination: &s.prefix},
-		&cli.StringFlag{Name: "older-than", Usage: "only objects that were written longer ago than `AGE`, such as 12h or 30d", Destination: &s.older},
-		&cli.BoolFlag{Name: "dry-run", Usage: "count the objects and change nothing", Destination: &s.dry},
+		&cli.StringFlag{Name: "prefix", Usage: "select only keys that start with `PREFIX`", Destination: &s.prefix},
+		&cli.StringFlag{Name: "older-than", Usage: "select only objects older than `AGE`, such as 12h or 30d",
+			Destination: &s.older},
+		&cli.BoolFlag{Name: "dry-run", Usage: "count the objects without changing them", Destination: &s.dry},
 	}, more...), s.imageTarget.flags()...)
 }
 
@@ -108,7 +109,7 @@ func parseAge(text string) (time.Duration, error) {
 	}
 	age, err := time.ParseDuration(text)
 	if err != nil || age < 0 {
-		return 0, usagef("%q is no age: give one such as 12h or 30d", text)
+		return 0, usagef("invalid duration %q: expected a value such as 12h or 30d", text)
 	}
 	return age, nil
 }
@@ -132,9 +133,10 @@ func s3DeleteCommand() *cli.Command {
 	var s s3Selection
 	var yes, versions bool
 	return &cli.Command{
-		Name: "delete", Usage: "delete objects, 1000 with each request", ArgsUsage: "BUCKET",
-		Description: `S3's jobs cannot delete, so this command does it itself: it must run until it is done. In a bucket with
-versions, objects get delete markers and can be restored; --versions removes all versions for good.
+		Name: "delete", Usage: "delete objects in batches of 1,000", ArgsUsage: "BUCKET",
+		Description: `S3 Batch Operations cannot delete objects, so this command sends the requests itself and must
+run to completion. In a versioned bucket, objects get delete markers and can be restored;
+--versions permanently deletes all versions.
 
 Examples:
   hive s3 batch delete logs --prefix 2024/ --dry-run
@@ -154,7 +156,7 @@ Examples:
 			}
 			out := outputOf(c)
 			if !s.dry {
-				out.say("deletes the objects of %s that begin with %q", c.Args().First(), s.prefix)
+				out.say("objects in %s with the prefix %q will be deleted", c.Args().First(), s.prefix)
 				if err := confirm(c, yes); err != nil {
 					return err
 				}
@@ -225,7 +227,7 @@ func (s *s3Client) delete(ctx context.Context, out output, d *s3Deletion, sel *s
 			}
 			key, err := url.QueryUnescape(o.Key)
 			if err != nil {
-				return fmt.Errorf("the key %q of the listing: %w", o.Key, err)
+				return fmt.Errorf("invalid key %q in the listing: %w", o.Key, err)
 			}
 			keys = append(keys, deletedObject{key, o.Version})
 		}
@@ -242,7 +244,7 @@ func (s *s3Client) delete(ctx context.Context, out output, d *s3Deletion, sel *s
 		if versions {
 			key, err := url.QueryUnescape(page.NextKey)
 			if err != nil {
-				return fmt.Errorf("the marker %q of the listing: %w", page.NextKey, err)
+				return fmt.Errorf("invalid marker %q in the listing: %w", page.NextKey, err)
 			}
 			query.Set("key-marker", key)
 			query.Set("version-id-marker", page.NextVersion)

@@ -45,9 +45,13 @@ type s3JobFlags struct {
 
 func (f *s3JobFlags) flags(more ...cli.Flag) []cli.Flag {
 	return f.s3Selection.flags(append(more,
-		&cli.StringFlag{Name: "role", Usage: "`ARN` of the role that the job acts as (default: " + batchRole + ", which is created if it is missing)", Destination: &f.role},
-		&cli.StringFlag{Name: "report", Usage: "`BUCKET[/PREFIX]` for the list of failures (default: " + batchReports + "/ in the bucket itself)", Destination: &f.report},
-		&cli.IntFlag{Name: "priority", Usage: "`N`: jobs with a higher one go first", Destination: &f.priority},
+		&cli.StringFlag{Name: "role",
+			Usage:       "`ARN` of the role that the job assumes (default: " + batchRole + ", created if missing)",
+			Destination: &f.role},
+		&cli.StringFlag{Name: "report",
+			Usage:       "`BUCKET[/PREFIX]` for the failure report (default: " + batchReports + "/ in the source bucket)",
+			Destination: &f.report},
+		&cli.IntFlag{Name: "priority", Usage: "job `PRIORITY`; higher numbers run first", Destination: &f.priority},
 	)...)
 }
 
@@ -61,7 +65,7 @@ func s3CopyCommand() *cli.Command {
 	var class string
 	return &cli.Command{
 		Name: "copy", Usage: "copy objects to a bucket", ArgsUsage: "BUCKET TARGET[/PREFIX]",
-		Description: `Objects of more than 5 GB cannot be copied by a job.
+		Description: `A job cannot copy objects larger than 5 GB.
 
 Examples:
   hive s3 batch copy photos archive/photos
@@ -96,7 +100,7 @@ func s3TagCommand() *cli.Command {
 				for _, text := range c.Args().Tail() {
 					key, value, ok := strings.Cut(text, "=")
 					if !ok || key == "" {
-						return usagef("%q is no tag: give KEY=VALUE", text)
+						return usagef("invalid tag %q: expected KEY=VALUE", text)
 					}
 					op.Tag.Tags = append(op.Tag.Tags, s3Tag{key, value})
 				}
@@ -109,7 +113,7 @@ func s3TagCommand() *cli.Command {
 func s3UntagCommand() *cli.Command {
 	var f s3JobFlags
 	return &cli.Command{
-		Name: "untag", Usage: "remove all tags of objects", ArgsUsage: "BUCKET",
+		Name: "untag", Usage: "remove all tags from objects", ArgsUsage: "BUCKET",
 		Description: `Examples:
   hive s3 batch untag photos --prefix 2025/`,
 		Flags: f.flags(),
@@ -124,16 +128,20 @@ func s3RetainCommand() *cli.Command {
 	var mode string
 	var bypass bool
 	return &cli.Command{
-		Name: "retain", Usage: "lock objects for a time", ArgsUsage: "BUCKET TIME",
-		Description: `TIME is how long from now on, such as 30d, or "none" to end a retention. The bucket needs Object Lock.
+		Name: "retain", Usage: "set Object Lock retention on objects", ArgsUsage: "BUCKET TIME",
+		Description: `TIME is the retention period from now, such as 30d, or "none" to remove the retention. The
+bucket must have Object Lock enabled.
 
 Examples:
   hive s3 batch retain backups 90d
   hive s3 batch retain backups 365d --mode compliance
   hive s3 batch retain backups none --bypass-governance`,
 		Flags: f.flags(
-			&cli.StringFlag{Name: "mode", Value: "governance", Usage: "`MODE`: governance, which permitted users can end, or compliance, which nobody can", Destination: &mode},
-			&cli.BoolFlag{Name: "bypass-governance", Usage: "shorten or end retentions in governance mode", Destination: &bypass},
+			&cli.StringFlag{Name: "mode", Value: "governance",
+				Usage:       "retention `MODE`: governance (authorized users can bypass it) or compliance (no one can)",
+				Destination: &mode},
+			&cli.BoolFlag{Name: "bypass-governance", Usage: "allow shortening or removing governance-mode retention",
+				Destination: &bypass},
 		),
 		Action: func(c *cli.Context) error {
 			return runS3Job(c, &f, 2, func(op *s3Operation) error {
@@ -147,7 +155,7 @@ Examples:
 				}
 				age, err := parseAge(c.Args().Get(1))
 				if mode != "governance" && mode != "compliance" {
-					return usagef("--mode %q: give governance or compliance", mode)
+					return usagef("invalid --mode %q: expected governance or compliance", mode)
 				}
 				op.Retain.Until, op.Retain.Mode = time.Now().Add(age).UTC().Format(time.RFC3339), strings.ToUpper(mode)
 				return err
@@ -167,7 +175,7 @@ func s3HoldCommand() *cli.Command {
 			return runS3Job(c, &f, 2, func(op *s3Operation) error {
 				status := strings.ToUpper(c.Args().Get(1))
 				if status != "ON" && status != "OFF" {
-					return usagef("%q: give on or off", c.Args().Get(1))
+					return usagef("invalid value %q: expected on or off", c.Args().Get(1))
 				}
 				op.Hold = &struct {
 					Status string `xml:"LegalHold>Status"`
@@ -181,8 +189,10 @@ func s3HoldCommand() *cli.Command {
 func s3ReplicateCommand() *cli.Command {
 	var f s3JobFlags
 	return &cli.Command{
-		Name: "replicate", Usage: "replicate existing objects as the bucket's replication rules say", ArgsUsage: "BUCKET",
-		Description: `All versions are replicated. The job ends when their copies are due, not when they are made.
+		Name: "replicate", Usage: "replicate existing objects according to the bucket's replication rules",
+		ArgsUsage: "BUCKET",
+		Description: `All versions are replicated. The job completes when they are queued, not when they have been
+copied.
 
 Examples:
   hive s3 batch replicate photos --prefix 2025/`,
@@ -196,9 +206,9 @@ Examples:
 func s3RestoreCommand() *cli.Command {
 	var f s3JobFlags
 	return &cli.Command{
-		Name: "restore", Usage: "make archived objects readable for a time", ArgsUsage: "BUCKET TIME",
-		Description: `TIME is in whole days, such as 7d. Objects of the classes GLACIER and DEEP_ARCHIVE can be read only after a restoration.
-Objects of other classes fail.
+		Name: "restore", Usage: "temporarily restore archived objects", ArgsUsage: "BUCKET TIME",
+		Description: `TIME is a number of days, such as 7d. Objects in the GLACIER and DEEP_ARCHIVE storage classes
+must be restored before they can be read. The operation fails for other storage classes.
 
 Examples:
   hive s3 batch restore photos-cold 7d --prefix 2025/`,
@@ -207,7 +217,7 @@ Examples:
 			return runS3Job(c, &f, 2, func(op *s3Operation) error {
 				age, err := parseAge(c.Args().Get(1))
 				if err == nil && (age <= 0 || age%(24*time.Hour) != 0) {
-					err = usagef("%q: give whole days, such as 7d", c.Args().Get(1))
+					err = usagef("invalid value %q: expected whole days, such as 7d", c.Args().Get(1))
 				}
 				op.Restore = &struct {
 					Days int    `xml:"ExpirationInDays"`

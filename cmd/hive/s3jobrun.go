@@ -124,7 +124,7 @@ func (s *s3Client) role(ctx context.Context, out output) (string, error) {
 		return "", err
 	}
 	policy := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:*","kms:Decrypt","kms:GenerateDataKey"],"Resource":"*"}]}`
-	out.say("created the role %s, as which jobs act: it may use all buckets of the account", arn)
+	out.say("created the role %s for batch jobs, with access to all buckets of the account", arn)
 	return arn, s.explain(s.Query(ctx, "iam", version, "PutRolePolicy", url.Values{"RoleName": {batchRole}, "PolicyName": {"s3"}, "PolicyDocument": {policy}}, nil))
 }
 
@@ -147,7 +147,7 @@ func (s *s3Client) until(c *cli.Context, id string, wanted func(*s3Job) bool) (*
 		select {
 		case <-time.After(lookAtJob):
 		case <-c.Context.Done():
-			return nil, fmt.Errorf("job %s goes on without you: `hive s3 batch wait %s`", id, id)
+			return nil, fmt.Errorf("job %s continues in the background: follow it with `hive s3 batch wait %s`", id, id)
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (s *s3Client) count(c *cli.Context, id string) error {
 		return err
 	}
 	if j.over() {
-		return fmt.Errorf("the objects cannot be counted: %s", j.Why)
+		return fmt.Errorf("cannot count the objects: %s", j.Why)
 	}
 	if err := s.cancel(c.Context, id); err != nil {
 		return err
@@ -179,7 +179,7 @@ func (s *s3Client) wait(c *cli.Context, id string) error {
 	}
 	if j.Failed > 0 && j.Report != nil && j.Report.Enabled {
 		if err := s.failures(c.Context, j); err != nil {
-			outputOf(c).say("the report of the failures cannot be read: %v", err)
+			outputOf(c).say("cannot read the failure report: %v", err)
 		}
 	}
 	err = outputOf(c).answer(j, func(w io.Writer) {
@@ -217,7 +217,7 @@ func (s *s3Client) failures(ctx context.Context, j *s3Job) error {
 		Results []struct{ TaskExecutionStatus, Key string }
 	}
 	if err := json.Unmarshal(raw, &manifest); err != nil {
-		return fmt.Errorf("the report's manifest: %w", err)
+		return fmt.Errorf("report manifest: %w", err)
 	}
 	for _, f := range manifest.Results {
 		if f.TaskExecutionStatus != "failed" {
@@ -229,7 +229,7 @@ func (s *s3Client) failures(ctx context.Context, j *s3Job) error {
 		}
 		lines, err := csv.NewReader(strings.NewReader(string(raw))).ReadAll()
 		if err != nil {
-			return fmt.Errorf("the report %s: %w", f.Key, err)
+			return fmt.Errorf("report %s: %w", f.Key, err)
 		}
 		for _, l := range lines {
 			if len(l) != 7 || len(j.Failures) == shownFailures {

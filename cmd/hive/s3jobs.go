@@ -11,7 +11,7 @@ import (
 func s3JobsCommand() *cli.Command {
 	var t imageTarget
 	return &cli.Command{
-		Name: "list", Usage: "list the account's jobs, the newest first",
+		Name: "list", Usage: "list the account's jobs, newest first",
 		Description: `Examples:
   hive s3 batch list
   hive s3 batch list --output json`,
@@ -51,7 +51,7 @@ func s3JobsCommand() *cli.Command {
 func s3WaitCommand() *cli.Command {
 	var t imageTarget
 	return &cli.Command{
-		Name: "wait", Usage: "wait for a job and print what failed", ArgsUsage: "JOB",
+		Name: "wait", Usage: "wait for a job and print its failures", ArgsUsage: "JOB",
 		Description: `Examples:
   hive s3 batch wait 0d5a1f0e-8a3c-4c0e-9a53-6b1df2f6a111`,
 		Flags: t.flags(),
@@ -71,7 +71,7 @@ func s3WaitCommand() *cli.Command {
 func s3CancelCommand() *cli.Command {
 	var t imageTarget
 	return &cli.Command{
-		Name: "cancel", Usage: "cancel a job; what it has done stays done", ArgsUsage: "JOB",
+		Name: "cancel", Usage: "cancel a job; completed tasks are not rolled back", ArgsUsage: "JOB",
 		Description: `Examples:
   hive s3 batch cancel 0d5a1f0e-8a3c-4c0e-9a53-6b1df2f6a111`,
 		Flags: t.flags(),

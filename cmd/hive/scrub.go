@@ -14,8 +14,9 @@ type scrubOptions struct{ dir string }
 func scrubCommand() *cli.Command {
 	var o scrubOptions
 	return &cli.Command{
-		Name: "scrub", Category: categoryLook, Usage: "read every shard of this node again and check it",
-		Description: `Exit code 1 when a shard is rotten or missing; it is repaired from the other nodes by itself.
+		Name: "scrub", Category: categoryStorage, Usage: "verify the checksums of all shards on this node",
+		Description: `Exits with status 1 if a shard is corrupt or missing. Such shards are repaired automatically
+from other nodes.
 
 Examples:
   hive scrub
@@ -31,7 +32,7 @@ func runScrub(c *cli.Context, o scrubOptions) error {
 	}
 	out := outputOf(c)
 	bar := out.progress(0)
-	bar.show(0, "reading every shard of this node")
+	bar.show(0, "scrubbing this node's shards")
 	var s admin.Scrub
 	err := ask(c, o.dir, "POST", "/v1/scrub", nil, &s)
 	bar.close()
@@ -39,14 +40,16 @@ func runScrub(c *cli.Context, o scrubOptions) error {
 		return err
 	}
 	err = out.answer(s, func(w io.Writer) {
-		fmt.Fprintf(w, "checked %d records, %d bytes: %d rotten, %d missing, %d mended, %d could not be mended\n",
+		fmt.Fprintf(w, "checked %d records, %d bytes: %d corrupt, %d missing, %d repaired, %d could not be repaired\n",
 			s.Records, s.Bytes, s.Rotten, s.Missing, s.Mended, s.Failed)
 		if s.Orphans > 0 {
-			fmt.Fprintf(w, "%d records belong to writes that still run or that have failed; the latter are deleted after a day\n", s.Orphans)
+			fmt.Fprintf(w, "%d records belong to in-progress or failed writes; those of failed writes are deleted after a day\n",
+				s.Orphans)
 		}
 	})
 	if err == nil && s.Rotten+s.Missing > 0 {
-		err = fmt.Errorf("%d rotten and %d missing, %d of them mended: what is left is repaired from the other nodes; scrub again to see",
+		err = fmt.Errorf("%d corrupt and %d missing, %d repaired: any others will be repaired from other nodes; "+
+			"scrub again to verify",
 			s.Rotten, s.Missing, s.Mended)
 	}
 	return err

@@ -58,7 +58,8 @@ func startService(ctx context.Context, dir string, _ logOptions) (*daemon, error
 func serviceReport(ctx context.Context) error {
 	out, err := exec.CommandContext(ctx, "journalctl", "--no-pager", "-o", "cat", "-n", fmt.Sprint(logTail), "-u", serviceName).Output()
 	if err != nil {
-		return fmt.Errorf("%s does not run: see `journalctl -u %s`", serviceName, serviceName)
+		return fmt.Errorf("%s is not running: see `journalctl -u %s`", serviceName, serviceName)
 	}
-	return fmt.Errorf("%s does not run; the last lines of `journalctl -u %s`:\n%s", serviceName, serviceName, strings.TrimRight(string(out), "\n"))
+	return fmt.Errorf("%s is not running; last lines of `journalctl -u %s`:\n%s",
+		serviceName, serviceName, strings.TrimRight(string(out), "\n"))
 }

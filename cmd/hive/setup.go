@@ -26,26 +26,33 @@ func setupCommand() *cli.Command {
 	var o setupOptions
 	place := &o.init.place
 	return &cli.Command{
-		Name: "setup", Category: categoryForm, Usage: "ask three questions and make this machine a node",
-		Description: `Does what init or join do, in ` + serviceDir + `, and has systemd run the node from now on, if the
-service of Hive's package is there. Whatever a flag says is not asked.
+		Name: "setup", Category: categoryCluster, Usage: "set up this host as a node interactively",
+		Description: "Runs init or join in " + serviceDir + `and enables the systemd service, if it is installed.
+Prompts only for values that are not specified as flags.
 
 Examples:
   hive setup
   hive setup --new --region eu-west-1 --nodes 3
   hive setup --join 'hive admin join --region eu-west-1 --az eu-west-1a --node NAME --host 10.0.0.1:8443 --token TOKEN'`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "new", Usage: "make a new cluster", Destination: &o.fresh},
-			&cli.StringFlag{Name: "join", EnvVars: []string{"HIVE_TOKEN"}, Usage: "join a cluster: its `TOKEN`, or the join command that its first node has printed", Destination: &o.join},
-			&cli.StringFlag{Name: "host", Usage: "`HOST:PORT` of a node of the cluster to join (default: in the join command, or found by multicast)", Destination: &o.host},
-			&cli.StringFlag{Name: "region", Usage: "`REGION` that AWS clients name, such as ap-southeast-2", Destination: &place.region},
-			&cli.StringFlag{Name: "az", Usage: "availability `ZONE` of this node: the region and a letter", Destination: &place.zone},
+			&cli.BoolFlag{Name: "new", Usage: "create a new cluster", Destination: &o.fresh},
+			&cli.StringFlag{Name: "join", EnvVars: []string{"HIVE_TOKEN"},
+				Usage: "join a cluster with this `TOKEN` or complete join command", Destination: &o.join},
+			&cli.StringFlag{Name: "host",
+				Usage:       "`HOST:PORT` of a cluster node (default: from the join command, or multicast discovery)",
+				Destination: &o.host},
+			&cli.StringFlag{Name: "region", Usage: "AWS `REGION` name, such as ap-southeast-2", Destination: &place.region},
+			&cli.StringFlag{Name: "az", Usage: "availability `ZONE` of this node: the region followed by a letter",
+				Destination: &place.zone},
 			&cli.StringFlag{Name: "node", Usage: "`NAME` of this node", Destination: &place.name},
-			&cli.IntFlag{Name: "nodes", Usage: "`N` nodes that a new cluster starts with", Destination: &o.init.nodes},
-			&cli.StringFlag{Name: "bind", Usage: "`IP` of every port (default: all of the machine's)", Destination: &place.bind},
-			&cli.StringFlag{Name: "advertise", Usage: "`HOST` or IP under which the others reach this node (default: found)", Destination: &place.advertise},
+			&cli.IntFlag{Name: "nodes", Usage: "initial `NUMBER` of nodes in a new cluster", Destination: &o.init.nodes},
+			&cli.StringFlag{Name: "bind", Usage: "`IP` address to listen on (default: all addresses)", Destination: &place.bind},
+			&cli.StringFlag{Name: "advertise",
+				Usage:       "`HOST` name or IP address advertised to other nodes (default: auto-detected)",
+				Destination: &place.advertise},
 			&cli.StringSliceFlag{Name: "cap", Usage: "`CAPABILITIES` of this node: api,s3,ec2,ebs,vpc,nats (default: all)"},
-			&cli.StringFlag{Name: "hive-dir", Aliases: []string{"data-dir"}, Value: serviceDir, Usage: "`DIR` of the node; the service runs only the one in " + serviceDir, Destination: &place.dir},
+			&cli.StringFlag{Name: "hive-dir", Aliases: []string{"data-dir"}, Value: serviceDir,
+				Usage: "data directory `DIR`; the systemd service uses only " + serviceDir, Destination: &place.dir},
 			&cli.BoolFlag{Name: "detach", Usage: "do not wait for the other nodes", Destination: &place.detach},
 		},
 		Action: func(c *cli.Context) error { return runSetup(c, o) },
@@ -57,7 +64,7 @@ func runSetup(c *cli.Context, o setupOptions) error {
 		return err
 	}
 	if o.fresh && o.join != "" {
-		return usagef("--new and --join exclude each other")
+		return usagef("--new and --join are mutually exclusive")
 	}
 	if err := o.answer(newQuestions(c)); err != nil {
 		return err
@@ -65,25 +72,27 @@ func runSetup(c *cli.Context, o setupOptions) error {
 	place := &o.init.place
 	place.command, place.log = "setup", logOptions{level: "info", format: "text"}
 	service := place.dir == serviceDir && serviceKnown(c.Context)
-	runner := "in the background, until this machine restarts"
+	runner := "running in the background until the next reboot"
 	if service {
-		place.start, runner = startService, "run by systemd as "+serviceName
+		place.start, runner = startService, "managed by systemd as "+serviceName
 	}
 	out := outputOf(c)
 	if o.join == "" {
-		out.say("Making node %s in %s, the first of %s, in %s, %s.", place.name, place.zone, words.Plural(o.init.nodes, "node"), place.dir, runner)
+		out.say("Creating node %s in %s, the first of %s, with data in %s, %s.",
+			place.name, place.zone, words.Plural(o.init.nodes, "node"), place.dir, runner)
 		if o.init.nodes > 1 {
-			out.say("On the other machines, run `hive setup` too and paste the join command that follows.")
+			out.say("On the other hosts, run `hive setup` and paste the join command below.")
 		}
 		return rootNeeded(runInit(c, o.init), place.dir)
 	}
-	out.say("Joining a cluster as node %s in %s, in %s, %s.", place.name, place.zone, place.dir, runner)
+	out.say("Joining a cluster as node %s in %s, with data in %s, %s.", place.name, place.zone, place.dir, runner)
 	return rootNeeded(runJoin(c, joinOptions{place: *place, host: o.host, token: o.join}), place.dir)
 }
 
 func rootNeeded(err error, dir string) error {
 	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("%w: run `hive setup` as root, or name a directory of yours with --hive-dir (now %s)", err, dir)
+		return fmt.Errorf("%w: run `hive setup` as root, or specify a writable directory with --hive-dir (currently %s)",
+			err, dir)
 	}
 	return err
 }
@@ -92,7 +101,8 @@ func rootNeeded(err error, dir string) error {
 func (o *setupOptions) answer(q questions) (err error) {
 	place := &o.init.place
 	if o.join == "" && !o.fresh && o.init.nodes == 0 {
-		if o.join, err = q.ask("Join command or token of a cluster, or nothing to make a new one", "", "--new or --join"); err != nil {
+		if o.join, err = q.ask("Join command or token (leave empty to create a new cluster)", "",
+			"--new or --join"); err != nil {
 			return err
 		}
 	}
@@ -107,7 +117,7 @@ func (o *setupOptions) answer(q questions) (err error) {
 			return err
 		}
 		host, _, _ = strings.Cut(strings.ToLower(host), ".")
-		if place.name, err = q.ask("Name of this node", host, ""); err != nil {
+		if place.name, err = q.ask("Node name", host, ""); err != nil {
 			return err
 		}
 	}
@@ -116,7 +126,8 @@ func (o *setupOptions) answer(q questions) (err error) {
 		if place.region != "" {
 			proposal = place.region + "a"
 		}
-		if place.zone, err = q.ask("Its zone, an AWS region and a letter such as eu-west-1a; machines that can fail together share one", proposal, "--az"); err != nil {
+		if place.zone, err = q.ask("Availability zone, such as eu-west-1a (hosts that can fail together share a zone)",
+			proposal, "--az"); err != nil {
 			return err
 		}
 	}
@@ -129,12 +140,12 @@ func (o *setupOptions) answer(q questions) (err error) {
 	if o.join != "" || o.init.nodes != 0 {
 		return nil
 	}
-	nodes, err := q.ask("Number of nodes that the cluster starts with (1, 3 or 5 are good)", "1", "")
+	nodes, err := q.ask("Initial number of nodes (1, 3 or 5 recommended)", "1", "")
 	if err != nil {
 		return err
 	}
 	if o.init.nodes, err = strconv.Atoi(nodes); err != nil {
-		return usagef("%q: give a number of nodes, such as 3", nodes)
+		return usagef("invalid value %q: expected a number of nodes, such as 3", nodes)
 	}
 	return nil
 }
@@ -153,7 +164,7 @@ func (o *setupOptions) readJoin() error {
 		}
 	}
 	if o.join == "" {
-		return usagef("there is no --token in the join command: copy all of it, or the token alone")
+		return usagef("the join command has no --token: paste the complete command, or only the token")
 	}
 	return nil
 }
@@ -174,7 +185,7 @@ func newQuestions(c *cli.Context) questions {
 func (q questions) ask(text, proposal, flag string) (string, error) {
 	if q.in == nil {
 		if proposal == "" && flag != "" {
-			return "", usagef("nobody can be asked, as the input is not a terminal: give %s", flag)
+			return "", usagef("cannot prompt because stdin is not a terminal: specify %s", flag)
 		}
 		return proposal, nil
 	}
@@ -184,7 +195,7 @@ func (q questions) ask(text, proposal, flag string) (string, error) {
 	fmt.Fprint(q.show, text+": ")
 	answer, err := q.in.ReadString('\n')
 	if err != nil {
-		return "", fmt.Errorf("no answer, nothing was done: %w", err)
+		return "", fmt.Errorf("no input, nothing was changed: %w", err)
 	}
 	if answer = strings.TrimSpace(answer); answer == "" {
 		answer = proposal

@@ -43,9 +43,9 @@ func TestSetupAsksWhatNoFlagSays(t *testing.T) {
 func TestSetupRefusesWrongAnswers(t *testing.T) {
 	for typed, want := range map[string]string{
 		"\nnode1\nhere\n3\n":             "region",
-		"\nnode1\neu-west-1a\nmany\n":    `"many": give a number`,
-		"hive join --region eu-west-1\n": "no --token in the join command",
-		"":                               "nothing was done",
+		"\nnode1\neu-west-1a\nmany\n":    `"many": expected a number`,
+		"hive join --region eu-west-1\n": "the join command has no --token",
+		"":                               "nothing was changed",
 	} {
 		var o setupOptions
 		err := o.answer(questions{bufio.NewReader(strings.NewReader(typed)), io.Discard})
@@ -54,7 +54,7 @@ func TestSetupRefusesWrongAnswers(t *testing.T) {
 		}
 	}
 	o := setupOptions{fresh: true}
-	if err := o.answer(questions{}); err == nil || !strings.Contains(err.Error(), "give --az") {
+	if err := o.answer(questions{}); err == nil || !strings.Contains(err.Error(), "specify --az") {
 		t.Errorf("without a terminal: %v", err)
 	}
 }

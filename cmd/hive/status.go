@@ -18,9 +18,9 @@ type statusOptions struct{ dir string }
 func statusCommand() *cli.Command {
 	var o statusOptions
 	return &cli.Command{
-		Name: "status", Category: categoryLook, Usage: "show the cluster as this node knows it",
-		Description: `Answered from what this node has, also when the cluster has no leader. What is wrong, and
-what to do about it, comes last.
+		Name: "status", Category: categoryCluster, Usage: "show cluster status and problems",
+		Description: `Shows this node's view of the cluster, even if there is no leader. Problems and their remedies
+are listed last.
 
 Examples:
   hive status
@@ -49,35 +49,36 @@ func runStatus(c *cli.Context, o statusOptions) error {
 }
 
 func showStatus(w io.Writer, a statusAnswer) {
-	fmt.Fprintf(w, "Cluster %s in %s, asked on %s (hive %s)\n", orDash(a.ClusterID), orDash(a.Region), orDash(a.Node), a.Version)
+	fmt.Fprintf(w, "Cluster %s in %s, reported by %s (hive %s)\n",
+		orDash(a.ClusterID), orDash(a.Region), orDash(a.Node), a.Version)
 	f := diagnosis.FormationOf(a.Status)
 	formed := "formed"
 	if !f.Formed {
 		formed = "forming"
 	}
 	fmt.Fprintf(w, "%s: %v; settings epoch %d\n", formed, f, a.Epoch)
-	fmt.Fprintf(w, "Serving here: %s\n\n", words.Listed(a.Serving))
+	fmt.Fprintf(w, "Services on this node: %s\n\n", words.Listed(a.Serving))
 
 	row(w, "NODE", "HEALTH", "ROLE", "EPOCH", "ADDRESS", "ZONE", "VERSION", "CAPABILITIES")
 	for _, m := range a.Members {
 		row(w, m.Node, orDash(m.Health), role(m), m.Epoch, orDash(m.Addr), orDash(m.Zone), orDash(m.Version), words.Listed(m.Caps))
 	}
 	fmt.Fprintln(w)
-	row(w, "GROUP", "STATE HERE", "LEADER", "TERM", "COMMITTED", "APPLIED")
+	row(w, "GROUP", "LOCAL STATE", "LEADER", "TERM", "COMMITTED", "APPLIED")
 	for _, g := range a.Groups {
 		row(w, g.Group, g.State, orDash(g.Leader), g.Term, g.Commit, g.Applied)
 	}
 	r := a.Repair
-	fmt.Fprintf(w, "\nRepair: %s owed, %s to rewrite, %s rotten, %s to delete\n",
+	fmt.Fprintf(w, "\nRepair: %s pending, %s degraded, %s corrupt, %s to delete\n",
 		words.Plural(r.Owed, "shard"), words.Plural(r.Unsafe, "blob"), words.Plural(r.Rotten, "shard"), words.Plural(r.Garbage, "blob"))
 	showDisks(w, a.Nodes)
 	showGuests(w, a.Guests)
 	showTolerance(w, a)
 	if len(a.Problems) == 0 {
-		fmt.Fprintln(w, "\nNothing is wrong.")
+		fmt.Fprintln(w, "\nNo problems found.")
 		return
 	}
-	fmt.Fprintln(w, "\nWhat is wrong, and what to do:")
+	fmt.Fprintln(w, "\nProblems:")
 	for _, p := range a.Problems {
 		fmt.Fprintf(w, "- %s\n", p.What)
 		if p.Costs != "" {
@@ -114,7 +115,7 @@ func showDisks(w io.Writer, nodes []admin.NodeHealth) {
 		}
 	}
 	if len(rooms) > 0 {
-		fmt.Fprintf(w, "Room on disks: %s\n", strings.Join(rooms, ", "))
+		fmt.Fprintf(w, "Free space: %s\n", strings.Join(rooms, ", "))
 	}
 }
 
@@ -123,12 +124,12 @@ func showGuests(w io.Writer, g *admin.Guests) {
 	switch {
 	case g == nil:
 	case g.Network != "":
-		fmt.Fprintf(w, "Instances: none here, for %s\n", g.Network)
+		fmt.Fprintf(w, "Instances: unavailable on this node: %s\n", g.Network)
 	default:
-		fmt.Fprintf(w, "Instances: %d of %d vCPUs and %d of %d MiB promised; they run by %s\n",
+		fmt.Fprintf(w, "Instances: %d of %d vCPUs and %d of %d MiB allocated; accelerator: %s\n",
 			g.UsedVCPUs, g.VCPUs, g.UsedMiB, g.MemoryMiB, g.Accel)
 		if len(g.Archs) > 0 {
-			fmt.Fprintf(w, "Architectures of instances here: %s\n", strings.Join(g.Archs, ", "))
+			fmt.Fprintf(w, "Instance architectures: %s\n", strings.Join(g.Archs, ", "))
 		}
 	}
 }

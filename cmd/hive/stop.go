@@ -21,15 +21,16 @@ type stopOptions struct {
 }
 
 func timeoutFlag(dest *time.Duration, value time.Duration) cli.Flag {
-	return &cli.DurationFlag{Name: "timeout", Value: value, Usage: "give up waiting after `DURATION`", Destination: dest}
+	return &cli.DurationFlag{Name: "timeout", Value: value, Usage: "stop waiting after `DURATION`", Destination: dest}
 }
 
 func stopCommand() *cli.Command {
 	var o stopOptions
 	return &cli.Command{
-		Name: "stop", Category: categoryDaemon, Usage: "stop the daemon of a node and wait until it is gone",
-		Description: `Requests in flight are finished first, and what volumes have is made durable. Instances go on: their
-disks pause until the daemon runs again. A node that does not run is left as it is.
+		Name: "stop", Category: categoryCluster, Usage: "stop a node's daemon and wait for it to exit",
+		Description: `In-flight requests are completed and volumes are flushed first. Instances keep running, with
+their disk I/O paused until the daemon restarts. The command does nothing if the daemon is not
+running.
 
 Examples:
   hive stop
@@ -131,7 +132,8 @@ func awaitGone(ctx context.Context, dir string, pid int) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("process %d of the node in %s has not ended (%w): wait longer with --timeout, read %s/%s, or end it with `kill -9 %d` (acknowledged data is safe)",
+			return fmt.Errorf("process %d of the node in %s has not exited (%w): wait longer with --timeout, check %s/%s, "+
+				"or run `kill -9 %d` (acknowledged data is safe)",
 				pid, dir, ctx.Err(), dir, logName, pid)
 		case <-tick.C:
 		}

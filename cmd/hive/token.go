@@ -14,7 +14,7 @@ import (
 
 func tokenCommand() *cli.Command {
 	return &cli.Command{
-		Name: "token", Category: categoryForm, Usage: "make, list and revoke join tokens",
+		Name: "token", Category: categoryCluster, Usage: "manage join tokens",
 		Subcommands: []*cli.Command{tokenCreateCommand(), tokenListCommand(), tokenRevokeCommand()},
 	}
 }
@@ -28,8 +28,8 @@ type tokenCreateOptions struct {
 func tokenCreateCommand() *cli.Command {
 	var o tokenCreateOptions
 	return &cli.Command{
-		Name: "create", Usage: "make a token that lets new nodes join",
-		Description: `The token is shown this once; the cluster keeps a hash of it.
+		Name: "create", Usage: "create a join token",
+		Description: `The token is shown only once. The cluster stores only its hash.
 
 Examples:
   hive token create
@@ -37,8 +37,8 @@ Examples:
 		Flags: []cli.Flag{
 			dirFlag(&o.dir),
 			&cli.DurationFlag{Name: "expiry", Value: 24 * time.Hour, Usage: "valid for `DURATION`", Destination: &o.expiry},
-			&cli.IntFlag{Name: "uses", Value: 1, Usage: "`N` nodes that may join with it", Destination: &o.uses},
-			&cli.StringSliceFlag{Name: "cap", Usage: "`CAPABILITIES` that a joiner may have (default: all)"},
+			&cli.IntFlag{Name: "uses", Value: 1, Usage: "`NUMBER` of nodes that can join with the token", Destination: &o.uses},
+			&cli.StringSliceFlag{Name: "cap", Usage: "`CAPABILITIES` allowed for joining nodes (default: all)"},
 		},
 		Action: func(c *cli.Context) error { return runTokenCreate(c, o) },
 	}
@@ -49,10 +49,10 @@ func runTokenCreate(c *cli.Context, o tokenCreateOptions) error {
 		return err
 	}
 	if o.expiry <= 0 {
-		return usagef("--expiry %v: give a time to come, such as 24h", o.expiry)
+		return usagef("invalid --expiry %v: expected a positive duration, such as 24h", o.expiry)
 	}
 	if o.uses < 1 {
-		return usagef("--uses %d: give 1 or more", o.uses)
+		return usagef("invalid --uses %d: expected 1 or more", o.uses)
 	}
 	var made admin.NewToken
 	req := admin.TokenRequest{Expiry: o.expiry, Uses: o.uses, Caps: c.StringSlice("cap")}
@@ -60,7 +60,7 @@ func runTokenCreate(c *cli.Context, o tokenCreateOptions) error {
 		return err
 	}
 	return outputOf(c).answer(made, func(w io.Writer) {
-		fmt.Fprintf(w, "Token %s, valid until %s for %s:\n  %s\nOn the new machine:\n  %s\n",
+		fmt.Fprintf(w, "Token %s, valid until %s for %s:\n  %s\nOn the new host:\n  %s\n",
 			made.Info.ID, made.Info.Expires.Format(time.RFC3339), words.Plural(made.Info.UsesLeft, "node"), made.Token, made.JoinCommand)
 	})
 }
@@ -70,7 +70,7 @@ type tokenListOptions struct{ dir string }
 func tokenListCommand() *cli.Command {
 	var o tokenListOptions
 	return &cli.Command{
-		Name: "list", Usage: "list the tokens, without their secrets",
+		Name: "list", Usage: "list join tokens without their secrets",
 		Description: `Examples:
   hive token list
   hive token list --output json`,
@@ -104,8 +104,8 @@ type tokenRevokeOptions struct{ dir string }
 func tokenRevokeCommand() *cli.Command {
 	var o tokenRevokeOptions
 	return &cli.Command{
-		Name: "revoke", Usage: "make a token worthless", ArgsUsage: "ID",
-		Description: `Nodes that have joined with it stay.
+		Name: "revoke", Usage: "revoke a join token", ArgsUsage: "ID",
+		Description: `Nodes that have already joined are not affected.
 
 Examples:
   hive token list

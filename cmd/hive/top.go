@@ -25,9 +25,9 @@ type topOptions struct {
 func topCommand() *cli.Command {
 	var o topOptions
 	return &cli.Command{
-		Name: "top", Category: categoryLook, Usage: "watch the cluster live: nodes, requests, their time, and the slowest",
-		Description: `Shows what has happened since the previous look. Ends with q or Ctrl-C. --once and --output json look
-twice and print the result. Colours are left out when NO_COLOR is set.
+		Name: "top", Category: categoryCluster, Usage: "show live node load, request rates and latency",
+		Description: `Shows the activity since the previous refresh. Press q or Ctrl-C to quit. --once and --output
+json take two samples and print the result. Set NO_COLOR to disable colors.
 
 Examples:
   hive top
@@ -36,8 +36,8 @@ Examples:
   hive top --output json`,
 		Flags: []cli.Flag{
 			dirFlag(&o.dir),
-			&cli.BoolFlag{Name: "once", Usage: "print it once and end", Destination: &o.once},
-			&cli.DurationFlag{Name: "every", Value: 2 * time.Second, Usage: "`DURATION` between two looks", Destination: &o.every},
+			&cli.BoolFlag{Name: "once", Usage: "print once and exit", Destination: &o.once},
+			&cli.DurationFlag{Name: "every", Value: 2 * time.Second, Usage: "refresh `INTERVAL`", Destination: &o.every},
 		},
 		Action: func(c *cli.Context) error { return runTop(c, o) },
 	}
@@ -48,7 +48,7 @@ func runTop(c *cli.Context, o topOptions) error {
 		return err
 	}
 	if o.every < 100*time.Millisecond || o.every > time.Hour {
-		return usagef("--every %v: give a time from 100ms to 1h", o.every)
+		return usagef("invalid --every %v: expected a duration from 100ms to 1h", o.every)
 	}
 	d, err := daemonOf(o.dir)
 	if err != nil {

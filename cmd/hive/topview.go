@@ -137,7 +137,8 @@ func (v *topView) draw(a topAnswer) []string {
 	r := a.Repair
 	repair := "nothing to repair"
 	if r.Owed+r.Rotten+r.Unsafe > 0 {
-		repair = fmt.Sprintf("%s owed, %d rotten, %s to rewrite", words.Plural(r.Owed, "shard"), r.Rotten, words.Plural(r.Unsafe, "blob"))
+		repair = fmt.Sprintf("%s pending, %d corrupt, %s degraded",
+			words.Plural(r.Owed, "shard"), r.Rotten, words.Plural(r.Unsafe, "blob"))
 	}
 	if a.Problems > 0 {
 		v.lines = append(v.lines, v.mark(v.cut(words.Plural(a.Problems, "problem")+": see `hive status`; "+repair), ansiRed))
@@ -174,8 +175,10 @@ func (v *topView) draw(a topAnswer) []string {
 func (v *topView) nodes(a topAnswer) {
 	columns := []topColumn{
 		{title: "NODE"}, {title: "HEALTH", drop: 2}, {title: "REQ/S", right: true}, {title: "FAIL/S", right: true, drop: 3}, {title: "IN/S", right: true, drop: 4},
-		{title: "OUT/S", right: true, drop: 4}, {title: "CPU", right: true, drop: 5}, {title: "MEMORY", right: true, drop: 7}, {title: "ROOM", right: true, drop: 6},
-		{title: "VOLUMES", right: true, drop: 8}, {title: "IO/S", right: true, drop: 8}, {title: "GUESTS", right: true, drop: 9}, {title: "VCPUS", right: true, drop: 10},
+		{title: "OUT/S", right: true, drop: 4}, {title: "CPU", right: true, drop: 5}, {title: "MEMORY", right: true, drop: 7},
+		{title: "FREE", right: true, drop: 6},
+		{title: "VOLUMES", right: true, drop: 8}, {title: "IO/S", right: true, drop: 8}, {title: "VMS", right: true, drop: 9},
+		{title: "VCPUS", right: true, drop: 10},
 		{title: "LEADS", drop: 11},
 	}
 	var rows [][]string
@@ -183,7 +186,7 @@ func (v *topView) nodes(a topAnswer) {
 		if n.Error != "" {
 			row := make([]string, len(columns))
 			if row[0], row[1] = string(n.Node), n.Health; n.Health == "alive" {
-				row[1] = "no answer"
+				row[1] = "no reply"
 			}
 			rows = append(rows, row)
 			continue
@@ -205,7 +208,8 @@ func (v *topView) operations(all []topOperation) {
 		v.add("no requests")
 		return
 	}
-	columns := []topColumn{{title: "OPERATION"}, {title: "REQ/S", right: true}, {title: "FAIL/S", right: true, drop: 3}, {title: "MEAN", right: true, drop: 1}, {title: "99% WITHIN", right: true, drop: 2}}
+	columns := []topColumn{{title: "OPERATION"}, {title: "REQ/S", right: true}, {title: "FAIL/S", right: true, drop: 3},
+		{title: "MEAN", right: true, drop: 1}, {title: "P99", right: true, drop: 2}}
 	var rows [][]string
 	for _, o := range all {
 		rows = append(rows, []string{o.Service + " " + o.Op, rate(o.Rate), rate(o.Failed), span(o.Mean), span(o.P99)})
@@ -215,7 +219,8 @@ func (v *topView) operations(all []topOperation) {
 
 func (v *topView) slow(all []topSlow) {
 	columns := []topColumn{
-		{title: "SLOWEST OF THE LAST MINUTE"}, {title: "TOOK", right: true}, {title: "STATUS", right: true, drop: 4}, {title: "SIZE", right: true, drop: 5}, {title: "NODE", drop: 3},
+		{title: "SLOWEST IN THE LAST MINUTE"}, {title: "TIME", right: true}, {title: "STATUS", right: true, drop: 4},
+		{title: "SIZE", right: true, drop: 5}, {title: "NODE", drop: 3},
 		{title: "VERIFY", right: true, drop: 7}, {title: "AUTHORIZE", right: true, drop: 7}, {title: "HANDLE", right: true, drop: 7}, {title: "RAFT", right: true, drop: 7}, {title: "SEND", right: true, drop: 7}, {title: "REQUEST", drop: 6},
 	}
 	var rows [][]string

@@ -15,10 +15,13 @@ import (
 func unreadableCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "unreadable", Category: categoryLook, Usage: "name the objects, volumes and snapshots whose data is lost or away",
-		Description: `It asks all nodes which shards they have, and reads none. Exit code 1 when there are any.
+		Name: "unreadable", Category: categoryStorage,
+		Usage: "list objects, volumes and snapshots with lost or unavailable data",
+		Description: `Checks which shards each node has, without reading them. Exits with status 1 if any data is
+unreadable.
 
-"away" can be read again when the nodes that do not answer are back. "lost" needs a backup: see hive backup fill.
+Data marked "away" becomes readable when the unreachable nodes return. Data marked "lost" must
+be restored from a backup: see hive backup fill.
 
 Examples:
   hive unreadable
@@ -46,7 +49,7 @@ func runUnreadable(c *cli.Context, dir string) error {
 			return err
 		}
 		if last.Unreadable == nil {
-			bar.show(0, "%s looked for", words.Plural(last.Checked, "blob"))
+			bar.show(0, "%s checked", words.Plural(last.Checked, "blob"))
 			return nil
 		}
 		found++
@@ -59,12 +62,12 @@ func runUnreadable(c *cli.Context, dir string) error {
 	case last.Error != "":
 		return errors.New(last.Error)
 	case !last.Done:
-		return errors.New("the daemon ended before it had looked for everything: run the command again")
+		return errors.New("the daemon stopped before the check was complete: run the command again")
 	case found > 0:
-		return fmt.Errorf("%d of them cannot be read now", found)
+		return fmt.Errorf("unreadable resources: %d", found)
 	}
 	bar.close()
-	out.say("Everything can be read (%s).", words.Plural(last.Checked, "blob"))
+	out.say("All data is readable (%s).", words.Plural(last.Checked, "blob"))
 	return nil
 }
 

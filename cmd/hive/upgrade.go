@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -19,9 +18,9 @@ import (
 
 func upgradeCommand() *cli.Command {
 	return &cli.Command{
-		Name: "upgrade", Category: categoryChange, Usage: "restart the nodes one by one with the version that is installed on them",
-		Description: `First install the new version on every node, as a package or in the place of the program. The daemons go on with
-the old one until they are restarted.`,
+		Name: "upgrade", Category: categoryCluster, Usage: "perform a rolling upgrade to the installed version",
+		Description: `First install the new version on every node, as a package or by replacing the binary. The
+daemons run the old version until they are restarted.`,
 		Subcommands: []*cli.Command{upgradePlanCommand(), upgradeApplyCommand()},
 	}
 }
@@ -55,7 +54,7 @@ func upgradePlanCommand() *cli.Command {
 
 func withFlag(dest *string) cli.Flag {
 	return &cli.StringFlag{Name: "with", Destination: dest,
-		Usage: "restart nodes of the first release by this shell `COMMAND`, in which {node} and {host} are replaced"}
+		Usage: "shell `COMMAND` that restarts a 0.1.0 node; {node} and {host} are substituted"}
 }
 
 // upgradePlan is the answer of `hive upgrade plan`.
@@ -124,8 +123,8 @@ func makeUpgradePlan(s admin.Status, programs []admin.Program, byCommand bool) u
 		p.refuse("install hive %s on %s first", p.Newest, words.Listed(p.Missing))
 	}
 	if !byCommand && slices.ContainsFunc(p.Steps, func(s upgradeStep) bool { return s.Old }) {
-		p.refuse("nodes of the first release cannot restart themselves: install the new version on them, and name the command that restarts "+
-			"one, such as --with %q", "ssh {host} sudo systemctl restart hive")
+		p.refuse("nodes running 0.1.0 cannot restart themselves: install the new version on them and specify a restart "+
+			"command, such as --with %q", "ssh {host} sudo systemctl restart hive")
 	}
 	return p
 }
@@ -138,17 +137,17 @@ func (p *upgradePlan) refuse(format string, args ...any) {
 
 func (p upgradePlan) print(w io.Writer) {
 	if len(p.Steps) > 0 {
-		row(w, "STEP", "NODE", "RUNS", "INSTALLED")
+		row(w, "STEP", "NODE", "RUNNING", "INSTALLED")
 		for i, s := range p.Steps {
 			row(w, i+1, s.Node, s.Runs, orDash(s.Installed))
 		}
 	}
 	for _, n := range p.Dead {
-		fmt.Fprintf(w, "%s is dead and is left out: install the new version there before it starts again.\n", n)
+		fmt.Fprintf(w, "%s is dead and will be skipped: install the new version on it before you start it.\n", n)
 	}
 	switch {
 	case p.Refused != "":
-		fmt.Fprintf(w, "Not possible yet: %s.\n", p.Refused)
+		fmt.Fprintf(w, "Cannot upgrade yet: %s.\n", p.Refused)
 	case len(p.Steps) == 0:
 		fmt.Fprintf(w, "%s up to date: hive %s.\n", words.Plural(len(p.Done), "node"), p.Newest)
 	}
@@ -157,9 +156,9 @@ func (p upgradePlan) print(w io.Writer) {
 func upgradeApplyCommand() *cli.Command {
 	var o upgradeOptions
 	return &cli.Command{
-		Name: "apply", Usage: "restart the nodes one by one, each after the cluster is healthy again",
-		Description: `Clients of the other nodes notice nothing, and instances go on. It stops at the first node that does not come
-back, or with which something is wrong afterwards. The same command then goes on from there.
+		Name: "apply", Usage: "restart the nodes one at a time, waiting for a healthy cluster in between",
+		Description: `Clients of other nodes are not affected, and instances keep running. The upgrade stops at the
+first node that fails to restart or is unhealthy afterwards. Run the command again to resume.
 
 Examples:
   hive upgrade apply
@@ -190,7 +189,7 @@ func runUpgrade(c *cli.Context, o upgradeOptions) error {
 		out.say("%d. %s: %s -> %s", i+1, s.Node, s.Runs, cmp.Or(s.Installed, p.Newest))
 	}
 	if len(p.Dead) > 0 {
-		out.say("%s dead: while another node restarts, requests may have to wait for it.", strings.Join(strings.Split(words.Listed(p.Dead), ","), ", ")+" is")
+		out.say("Dead nodes: %s. Requests may stall while another node restarts.", words.Listed(p.Dead))
 	}
 	if err := confirm(c, o.yes); err != nil {
 		return err

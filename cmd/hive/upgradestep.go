@@ -37,7 +37,7 @@ func (u *upgrade) run(ctx context.Context, steps []upgradeStep, timeout time.Dur
 		err := u.step(ctx, i, s)
 		cancel()
 		if err != nil {
-			return fmt.Errorf("the upgrade stopped at %s (%s of %d done): %w; fix that, and run the command again",
+			return fmt.Errorf("the upgrade stopped at %s (%s of %d done): %w; fix the problem and run the command again",
 				s.Node, words.Plural(i, "node"), len(steps), err)
 		}
 	}
@@ -84,7 +84,7 @@ func (u *upgrade) restart(ctx context.Context, s upgradeStep) error {
 
 // await returns once nothing speaks against the next restart. restarted has to run what is installed there.
 func (u *upgrade) await(ctx context.Context, waiting func(why string), restarted fsm.NodeID) error {
-	why := "it does not answer"
+	why := "the node is not responding"
 	for {
 		ask, cancel := context.WithTimeout(ctx, 2*answerWithin)
 		found, err := u.obstacle(ask, restarted)
@@ -101,7 +101,7 @@ func (u *upgrade) await(ctx context.Context, waiting func(why string), restarted
 		select {
 		case <-ctx.Done():
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return fmt.Errorf("this still holds after the time that it may take (--timeout): %s", why)
+				return fmt.Errorf("timed out (--timeout): %s", why)
 			}
 			return ctx.Err()
 		case <-time.After(upgradePause):
@@ -118,7 +118,7 @@ func (u *upgrade) obstacle(ctx context.Context, restarted fsm.NodeID) (string, e
 		}
 		i := slices.IndexFunc(programs, func(p admin.Program) bool { return p.Node == restarted })
 		if i < 0 || programs[i].Error != "" || programs[i].Other {
-			return "it is not back with the installed version", nil
+			return "the node has not restarted with the installed version", nil
 		}
 	}
 	var s admin.Status
@@ -142,7 +142,7 @@ func (u *upgrade) behind(groups []admin.PeerGroup) string {
 	for _, g := range groups {
 		for _, p := range g.Peers {
 			if !slices.Contains(u.dead, p.Node) && (p.Error != "" || p.Lag > mostBehind) {
-				return fmt.Sprintf("%s catches up with %s", p.Node, g.Group)
+				return fmt.Sprintf("%s is catching up with %s", p.Node, g.Group)
 			}
 		}
 	}
@@ -163,17 +163,17 @@ func (u *upgrade) unhealthy(s admin.Status) string {
 	}
 	for node, count := range s.Repair.OwedTo {
 		if !slices.Contains(u.dead, node) {
-			return fmt.Sprintf("%s gets %s that it has missed", node, words.Plural(count, "shard"))
+			return fmt.Sprintf("%s has %s pending", node, words.Plural(count, "shard"))
 		}
 	}
 	for _, n := range s.Nodes {
 		for _, t := range n.Troubles {
 			switch t.Kind {
 			case admin.TroubleDiskHangs, admin.TroubleRaft, admin.TroubleRepair, admin.TroubleWritesWait, admin.TroubleFlushesWait, admin.TroubleDisk:
-				return fmt.Sprintf("%s has a trouble that `hive status` explains (%s)", n.Node, t.Kind)
+				return fmt.Sprintf("%s has a problem (%s): see `hive status`", n.Node, t.Kind)
 			case admin.TroubleCopyAway:
 				if !slices.Contains(u.dead, t.Copy) {
-					return fmt.Sprintf("%s catches up with %s", t.Copy, t.Volume)
+					return fmt.Sprintf("%s is catching up with %s", t.Copy, t.Volume)
 				}
 			}
 		}

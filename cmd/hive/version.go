@@ -13,7 +13,7 @@ import (
 
 func versionCommand() *cli.Command {
 	return &cli.Command{
-		Name: "version", Category: categoryOther, Usage: "show the version of this binary",
+		Name: "version", Usage: "show the version of this binary",
 		Action: runVersion,
 	}
 }

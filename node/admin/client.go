@@ -20,7 +20,7 @@ import (
 var ErrNotRunning = errors.New("the node's daemon is not running: start it with `hive run`")
 
 // ErrOlder means that the daemon has an older version than the command, and does not know the request.
-var ErrOlder = errors.New("the node's daemon has an older version than this command: restart it with the version that is installed")
+var ErrOlder = errors.New("the node's daemon is older than this binary: restart it with the installed version")
 
 // Client sends requests to the daemon of one node directory.
 type Client struct{ http *http.Client }
@@ -82,7 +82,7 @@ func Connect(ctx context.Context, dir, instance string, port int) (net.Conn, err
 	r := bufio.NewReader(conn)
 	resp, err := http.ReadResponse(r, req)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("the daemon gave no answer: %w", err), conn.Close())
+		return nil, errors.Join(fmt.Errorf("no response from the daemon: %w", err), conn.Close())
 	}
 	if resp.StatusCode != http.StatusSwitchingProtocols {
 		var e Error
@@ -160,7 +160,7 @@ func (c *Client) Stream(ctx context.Context, method, path string, in any, progre
 	for dec := json.NewDecoder(body); ; {
 		var p Progress
 		if err := dec.Decode(&p); err != nil {
-			return fmt.Errorf("the daemon ended before the change was done: %w", err)
+			return fmt.Errorf("the daemon stopped before the change was complete: %w", err)
 		}
 		if p.Error != "" {
 			return errors.New(p.Error)

@@ -64,8 +64,8 @@ const sigPrefix = "ed25519:"
 
 // Errors for an invalid bundle.
 var (
-	ErrBadSignature = errors.New("the settings bundle's signature is wrong: it is not from this cluster, or was changed on the way")
-	ErrOldEpoch     = errors.New("the settings bundle is older than the one in force")
+	ErrBadSignature = errors.New("invalid settings bundle signature: the bundle is from another cluster or was modified")
+	ErrOldEpoch     = errors.New("the settings bundle is older than the current one")
 )
 
 // NewBundle returns the unsigned bundle for a cluster of target nodes with the given members.
@@ -107,7 +107,7 @@ func (b Bundle) Sign(key ed25519.PrivateKey) (fsm.Settings, error) {
 	if public, ok := key.Public().(ed25519.PublicKey); !ok {
 		return fsm.Settings{}, ErrBadSignature
 	} else if _, err := VerifyBundle(raw, public); err != nil {
-		return fsm.Settings{}, fmt.Errorf("epoch %d would not be believed: %w", b.Epoch, err)
+		return fsm.Settings{}, fmt.Errorf("epoch %d failed verification: %w", b.Epoch, err)
 	}
 	return fsm.Settings{Epoch: b.Epoch, Bundle: append(raw, '\n')}, nil
 }

@@ -55,7 +55,7 @@ const (
 const gossipKeySize = 32
 
 // ErrBadInput means that an operator gave an invalid value.
-var ErrBadInput = errors.New("bad input")
+var ErrBadInput = errors.New("invalid input")
 
 var (
 	nodeName   = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
@@ -65,7 +65,7 @@ var (
 // NodeID returns the id of the node with the given name.
 func NodeID(name string) (fsm.NodeID, error) {
 	if !nodeName.MatchString(name) {
-		return "", fmt.Errorf("%w: node name %q: use 1 to 63 of a-z, 0-9 and -", ErrBadInput, name)
+		return "", fmt.Errorf("%w: node name %q: expected 1 to 63 lowercase letters, digits and hyphens", ErrBadInput, name)
 	}
 	return fsm.NodeID("n-" + name), nil
 }
@@ -73,11 +73,12 @@ func NodeID(name string) (fsm.NodeID, error) {
 // CheckPlace rejects a region or zone that AWS clients would not accept.
 func CheckPlace(region, zone string) error {
 	if !regionName.MatchString(region) {
-		return fmt.Errorf("%w: region %q: it looks like ap-southeast-2", ErrBadInput, region)
+		return fmt.Errorf("%w: region %q: expected a name such as ap-southeast-2", ErrBadInput, region)
 	}
 	letter := strings.TrimPrefix(zone, region)
 	if letter == zone || len(letter) != 1 || letter[0] < 'a' || letter[0] > 'z' {
-		return fmt.Errorf("%w: availability zone %q: it is the region and a letter, such as %sa", ErrBadInput, zone, region)
+		return fmt.Errorf("%w: availability zone %q: expected the region followed by a letter, such as %sa",
+			ErrBadInput, zone, region)
 	}
 	return nil
 }
@@ -91,7 +92,7 @@ func CheckCaps(caps []string) ([]string, error) {
 	slices.Sort(out)
 	for _, c := range out {
 		if !slices.Contains(AllCaps, c) {
-			return nil, fmt.Errorf("%w: capability %q: there are %s", ErrBadInput, c, strings.Join(AllCaps, ", "))
+			return nil, fmt.Errorf("%w: capability %q: expected one of %s", ErrBadInput, c, strings.Join(AllCaps, ", "))
 		}
 	}
 	return slices.Compact(out), nil

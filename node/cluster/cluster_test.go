@@ -122,7 +122,7 @@ func TestAJoinThatWasInterruptedIsResumedWithTheSameKeyOnly(t *testing.T) {
 	if other.PublicKey, _, err = PublicKey(key); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.join(t.Context(), other); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "taken") {
+	if _, err := f.join(t.Context(), other); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "already in use") {
 		t.Errorf("another machine under the same name: %v", err)
 	}
 }
@@ -140,14 +140,14 @@ func TestAJoinIsRefusedWithItsOwnMessageAndChangesNothing(t *testing.T) {
 		edit func(*founded, *JoinRequest)
 		want string
 	}{
-		"wrong secret":  {func(_ *founded, r *JoinRequest) { r.Secret = make([]byte, 16) }, "token is wrong"},
-		"no secret":     {func(_ *founded, r *JoinRequest) { r.Secret = nil }, "token is wrong"},
+		"wrong secret":  {func(_ *founded, r *JoinRequest) { r.Secret = make([]byte, 16) }, "token is invalid"},
+		"no secret":     {func(_ *founded, r *JoinRequest) { r.Secret = nil }, "token is invalid"},
 		"wrong cluster": {func(_ *founded, r *JoinRequest) { r.ClusterID = "c-ffffffff" }, "this is cluster"},
 		"old version":   {func(_ *founded, r *JoinRequest) { r.Level = 0 }, "older than the cluster"},
 		"wrong region":  {func(_ *founded, r *JoinRequest) { r.Region = "us-east-1" }, "region is ap-southeast-2"},
 		"clock behind":  {func(_ *founded, r *JoinRequest) { r.TS -= 301 }, "clock is 5m1s off"},
 		"clock ahead":   {func(_ *founded, r *JoinRequest) { r.TS += 3600 }, "clock is 1h0m0s off"},
-		"name taken":    {func(_ *founded, r *JoinRequest) { r.NodeID = "n-node1" }, "is taken"},
+		"name taken":    {func(_ *founded, r *JoinRequest) { r.NodeID = "n-node1" }, "is already in use"},
 		"bad name":      {func(_ *founded, r *JoinRequest) { r.NodeID = "n-Node 2" }, "node id"},
 		"no name":       {func(_ *founded, r *JoinRequest) { r.NodeID = "" }, "node id"},
 		"bad zone":      {func(_ *founded, r *JoinRequest) { r.Zone = "us-east-1a" }, "availability zone"},

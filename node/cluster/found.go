@@ -82,7 +82,7 @@ func Found(id fsm.ClusterID, f Founding, sealer Sealer) (Founded, error) {
 func Refound(id fsm.ClusterID, saved fsm.Cluster, f Founding, sealer Sealer) (Founded, fsm.Refound, error) {
 	bundle, err := VerifyBundle(saved.Settings.Bundle, saved.SigningKey)
 	if err != nil {
-		return Founded{}, fsm.Refound{}, fmt.Errorf("settings of the saved cluster: %w", err)
+		return Founded{}, fsm.Refound{}, fmt.Errorf("settings in the backup: %w", err)
 	}
 	f.Region, f.Target, f.IndexGroups, f.Partitions, f.Tuning = saved.Region, saved.TargetSize, saved.IndexGroups, saved.Partitions, bundle.Tuning
 	out, err := Found(id, f, sealer)
@@ -114,7 +114,7 @@ func sealSecrets(record *fsm.Cluster, f Founded, signing ed25519.PrivateKey, sea
 func OpenAuthority(c fsm.Cluster, sealer Sealer) (*Authority, error) {
 	key, err := sealer.Open(c.CAKey, sealCAKey)
 	if err != nil {
-		return nil, fmt.Errorf("open the CA's key: %w", err)
+		return nil, fmt.Errorf("decrypt the CA key: %w", err)
 	}
 	return LoadAuthority(c.CA, key)
 }
@@ -122,10 +122,10 @@ func OpenAuthority(c fsm.Cluster, sealer Sealer) (*Authority, error) {
 func openSigning(c fsm.Cluster, sealer Sealer) (ed25519.PrivateKey, error) {
 	seed, err := sealer.Open(c.SigningPrivate, sealSigning)
 	if err != nil {
-		return nil, fmt.Errorf("open the signing key: %w", err)
+		return nil, fmt.Errorf("decrypt the signing key: %w", err)
 	}
 	if len(seed) != ed25519.SeedSize {
-		return nil, fmt.Errorf("signing key of %d bytes", len(seed))
+		return nil, fmt.Errorf("invalid signing key length %d", len(seed))
 	}
 	return ed25519.NewKeyFromSeed(seed), nil
 }

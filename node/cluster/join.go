@@ -69,7 +69,7 @@ type refusal struct {
 var ErrRefused = errors.New("join refused")
 
 // errNotFounded is the first node's answer until the cluster is founded. Join tokens exist only after that.
-var errNotFounded = errors.New("it is being founded")
+var errNotFounded = errors.New("it is still initializing")
 
 const maxJoinBody = 64 << 10
 
@@ -84,7 +84,7 @@ type Door struct {
 func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var req JoinRequest
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxJoinBody)).Decode(&req); err != nil {
-		answerJSON(w, http.StatusBadRequest, refusal{"the request is not a join request: " + err.Error()})
+		answerJSON(w, http.StatusBadRequest, refusal{"invalid join request: " + err.Error()})
 		return
 	}
 	answer, err := d.join(r.Context(), req)
@@ -95,7 +95,8 @@ func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answerJSON(w, http.StatusForbidden, refusal{err.Error()})
 	default:
 		// The joiner retries on this status.
-		answerJSON(w, http.StatusServiceUnavailable, refusal{"the cluster cannot take a member at the moment: " + err.Error()})
+		answerJSON(w, http.StatusServiceUnavailable,
+			refusal{"the cluster cannot accept new members right now: " + err.Error()})
 	}
 }
 
@@ -148,9 +149,10 @@ func admitRefusal(err error, node fsm.NodeID) error {
 	var e *fsm.Error
 	switch {
 	case errors.Is(err, fsm.ErrExists):
-		return refuse("the node name of %s is taken: choose another with --node, or remove the old node with `hive node remove %s`", node, node)
+		return refuse("the node name %s is already in use: choose another with --node, "+
+			"or remove the old node with `hive node remove %s`", node, node)
 	case errors.Is(err, fsm.ErrDenied) && errors.As(err, &e):
-		return refuse("%s: make another with `hive token create`", e.Name)
+		return refuse("%s: create another with `hive token create`", e.Name)
 	default:
 		return err
 	}
@@ -162,22 +164,24 @@ func (d *Door) check(v *fsm.View, c fsm.Cluster, req JoinRequest, token JoinToke
 	now := d.Registry.Clock()
 	record, ok := fsm.Tokens.Get(v, token.ID())
 	if !ok || len(req.Secret) != secretSize || !bytes.Equal(record.Hash, token.Hash()) {
-		return false, refuse("the join token is wrong: make one with `hive token create`")
+		return false, refuse("the join token is invalid: create one with `hive token create`")
 	}
 	if req.ClusterID != c.ID {
-		return false, refuse("this is cluster %s, the token is for %s", c.ID, req.ClusterID)
+		return false, refuse("this is cluster %s, but the token is for %s", c.ID, req.ClusterID)
 	}
 	if req.Region != c.Region {
 		return false, refuse("this cluster's region is %s, not %s: join with --region %s", c.Region, req.Region, c.Region)
 	}
 	if skew := now.Sub(time.Unix(req.TS, 0)); skew.Abs() > MaxClockSkew {
-		return false, refuse("the node's clock is %s off: at most %s is allowed; set it (NTP) and join again", skew.Abs().Round(time.Second), MaxClockSkew)
+		return false, refuse("the node's clock is %s off: at most %s is allowed; synchronize it (NTP) and join again",
+			skew.Abs().Round(time.Second), MaxClockSkew)
 	}
 	if err := checkAnnouncement(req); err != nil {
 		return false, refuse("%v", err)
 	}
 	if req.Level < c.Level {
-		return false, refuse("hive %s is older than the cluster: join with the version that its nodes have, see `hive status`", req.Version)
+		return false, refuse("hive %s is older than the cluster: join with the version that its nodes run; see `hive status`",
+			req.Version)
 	}
 	if have, ok := fsm.Members.Get(v, req.NodeID); ok {
 		if bytes.Equal(have.KeyHash, m.KeyHash) && !record.Revoked {
@@ -186,7 +190,7 @@ func (d *Door) check(v *fsm.View, c fsm.Cluster, req JoinRequest, token JoinToke
 		return false, admitRefusal(fsm.RefuseID(fsm.ErrExists, req.NodeID), req.NodeID)
 	}
 	if state := record.State(now.Unix()); state != fsm.TokenValid {
-		return false, refuse("the join token is %s: make another with `hive token create`", state)
+		return false, refuse("the join token is %s: create another with `hive token create`", state)
 	}
 	if extra := record.Forbids(req.Caps); extra != "" {
 		return false, refuse("the join token does not permit the capability %s", extra)
@@ -284,7 +288,7 @@ func believeAnswer(status int, raw []byte, token JoinToken) (JoinAnswer, Bundle,
 	if status != http.StatusOK {
 		var no refusal
 		if err := json.Unmarshal(raw, &no); err != nil || no.Error == "" {
-			return answer, Bundle{}, fmt.Errorf("join: the member answered with status %d", status)
+			return answer, Bundle{}, fmt.Errorf("join: the member responded with status %d", status)
 		}
 		if status == http.StatusForbidden {
 			return answer, Bundle{}, refusedBy(no.Error)
@@ -313,7 +317,7 @@ func Temporary(err error) bool {
 	return !errors.Is(err, ErrRefused) && !errors.Is(err, errPin) && !errors.Is(err, ErrBadSignature) && !errors.Is(err, ErrBadInput)
 }
 
-var errPin = errors.New("the machine that answered is not of the token's cluster (its CA is another): check --host, or make a new token")
+var errPin = errors.New("the host's CA does not match the join token: check --host, or create a new token")
 
 func refusedBy(text string) error {
 	prefix := ErrRefused.Error() + ": "

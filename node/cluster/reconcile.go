@@ -51,7 +51,7 @@ func (r *Reconciler) Run(ctx context.Context) error {
 		if r.Raft.IsLeader() {
 			did, err := r.step(ctx)
 			if err != nil && ctx.Err() == nil {
-				r.Log.Warn("membership step failed and will be tried again", "group", r.ID, "err", err)
+				r.Log.Warn("membership step failed and will be retried", "group", r.ID, "err", err)
 			}
 			if did || err != nil {
 				next = time.After(reconcileEvery)

@@ -18,7 +18,7 @@ import (
 const RejoinPath = JoinPath + "/roster"
 
 // ErrNoRoster means that the member runs a version without RejoinPath.
-var ErrNoRoster = errors.New("the member's version does not list the members")
+var ErrNoRoster = errors.New("the member's version does not support listing members")
 
 // ServeRoster handles POST RejoinPath. Only a node that knows the token answers, so nodes that were superseded
 // together cannot confirm each other. The token may be used up, and no leader is needed: the quorum may depend on the
@@ -62,7 +62,7 @@ func AskRoster(ctx context.Context, addr string, token JoinToken) (r Roster, err
 	case status == http.StatusNotFound:
 		return r, ErrNoRoster
 	case status == http.StatusForbidden:
-		return r, refuse("%s does not know the join token: check --host, or run `hive token create`", addr)
+		return r, refuse("%s does not recognize the join token: check --host, or run `hive token create`", addr)
 	case status != http.StatusOK:
 		return r, fmt.Errorf("join through %s: status %d: %s", addr, status, bytes.TrimSpace(body))
 	}

@@ -125,7 +125,7 @@ func FetchRoster(ctx context.Context, addr string) (s SignedRoster, err error) {
 		return s, err
 	}
 	if status != http.StatusOK {
-		return s, fmt.Errorf("%s answered with status %d", addr, status)
+		return s, fmt.Errorf("%s responded with status %d", addr, status)
 	}
 	err = json.Unmarshal(body, &s)
 	return s, err

@@ -22,7 +22,7 @@ func GossipKeys(c fsm.Cluster, r fsm.KeyRotation, sealer Sealer) (keys [][]byte,
 		}
 		key, err := sealer.Open(sealed, sealGossip)
 		if err != nil {
-			return nil, fmt.Errorf("open a gossip key: %w", err)
+			return nil, fmt.Errorf("decrypt a gossip key: %w", err)
 		}
 		keys = append(keys, key)
 	}

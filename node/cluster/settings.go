@@ -27,7 +27,7 @@ func (r *Registry) change(ctx context.Context, edit func(*fsm.View, fsm.Cluster,
 		err := r.Group.View(func(v *fsm.View) error {
 			c, ok := fsm.TheCluster(v)
 			if !ok {
-				return errors.New("this node does not know its cluster yet: wait for it to catch up")
+				return errors.New("this node has not received the cluster state yet: wait for it to catch up")
 			}
 			var err error
 			cmd, err = edit(v, c, func(members []fsm.Member) (fsm.Settings, error) {
@@ -121,7 +121,7 @@ func (r *Registry) Recover(ctx context.Context, era int64, lost []fsm.NodeID) er
 // NewToken records a join token.
 func (r *Registry) NewToken(ctx context.Context, t JoinToken, life time.Duration, uses int, caps []string) (fsm.Token, error) {
 	if life <= 0 || uses <= 0 {
-		return fsm.Token{}, fmt.Errorf("%w: a token needs an expiry and uses above zero", ErrBadInput)
+		return fsm.Token{}, fmt.Errorf("%w: a token's expiry and number of uses must be positive", ErrBadInput)
 	}
 	if len(caps) > 0 {
 		var err error
@@ -178,7 +178,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		var retry <-chan time.Time
 		if written < have {
 			if err := k.Write(c.Settings.Bundle); err != nil {
-				k.Log.Warn("the settings are in force, but cannot be written: it is tried again", "epoch", have, "err", err)
+				k.Log.Warn("settings applied but not saved; retrying", "epoch", have, "err", err)
 				retry = time.After(retryAck)
 			} else {
 				written = have

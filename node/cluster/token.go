@@ -30,7 +30,8 @@ const (
 var base32Lower = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
 // ErrBadToken means that a text is not a complete join token.
-var ErrBadToken = fmt.Errorf("%w: not a join token: copy it whole, it begins with %s", ErrBadInput, tokenPrefix)
+var ErrBadToken = fmt.Errorf("%w: not a join token: copy the complete token, which starts with %s",
+	ErrBadInput, tokenPrefix)
 
 // JoinToken permits nodes to join one cluster.
 type JoinToken struct {

@@ -172,7 +172,7 @@ func driver(switched bool) string {
 
 // Set changes one setting. An empty value restores the default. It returns ErrBadInput for an invalid key or value.
 func (t *Tuning) Set(key, value string) error {
-	bad := func(want string) error { return fmt.Errorf("%w: %s=%s: give %s", ErrBadInput, key, value, want) }
+	bad := func(want string) error { return fmt.Errorf("%w: %s=%s: expected %s", ErrBadInput, key, value, want) }
 	n, err := strconv.ParseInt(cmp.Or(value, "0"), 10, 64)
 	isNumber := err == nil && n >= 0
 	if action, ok := strings.CutPrefix(key, "throttle."); ok {
@@ -184,7 +184,7 @@ func (t *Tuning) Set(key, value string) error {
 	switch key {
 	case "audit.days":
 		if !isNumber || n > 3650 {
-			return bad("days from 1 to 3650")
+			return bad("a number of days from 1 to 3650")
 		}
 		t.AuditDays = int(n)
 	case "audit.keep":
@@ -223,7 +223,7 @@ func (t *Tuning) Set(key, value string) error {
 	case "nats.url":
 		u, err := url.Parse(value)
 		if value != "" && (err != nil || u.Host == "" || !slices.Contains([]string{"nats", "tls"}, u.Scheme)) {
-			return bad("nats://HOST:PORT or tls://HOST:PORT, with USER:PASSWORD@ when it asks for one")
+			return bad("nats://HOST:PORT or tls://HOST:PORT, with USER:PASSWORD@ if authentication is required")
 		}
 		t.NATSURL = value
 	case "network.driver":
@@ -268,7 +268,7 @@ func (t *Tuning) Set(key, value string) error {
 		}
 	case "s3.replication":
 		if !isNumber || n > 1_000_000 {
-			return bad("MiB a second from 1 to 1000000")
+			return bad("a rate from 1 to 1000000 MiB/s")
 		}
 		t.ReplicationRate = n
 	case "sts.issuer":
@@ -288,7 +288,7 @@ func (t *Tuning) Set(key, value string) error {
 	case "traces.url":
 		u, err := url.Parse(value)
 		if value != "" && (err != nil || u.Hostname() == "" || u.User != nil || !slices.Contains([]string{"http", "https"}, u.Scheme) || strings.ContainsAny(value, "?#")) {
-			return bad("http://HOST:4318, where a collector takes OTLP over HTTP")
+			return bad("the URL of an OTLP/HTTP collector, such as http://HOST:4318")
 		}
 		t.TracesURL = strings.TrimSuffix(strings.TrimSuffix(value, "/"), "/v1/traces")
 	case "volumes.replace-after":
@@ -300,7 +300,10 @@ func (t *Tuning) Set(key, value string) error {
 			t.ReplaceAfter = 0
 		}
 	default:
-		return fmt.Errorf("%w: there is no setting %q: audit.days, audit.keep, instances.cpu-baseline, instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)
+		return fmt.Errorf("%w: unknown setting %q: expected one of audit.days, audit.keep, instances.cpu-baseline, "+
+			"instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, "+
+			"network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, "+
+			"traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)
 	}
 	return nil
 }
@@ -377,7 +380,7 @@ func (r *Registry) tune(ctx context.Context, edit func(*fsm.View, *Tuning) error
 		err := r.Group.View(func(v *fsm.View) error {
 			c, ok := fsm.TheCluster(v)
 			if !ok {
-				return errors.New("this node does not know its cluster yet: wait for it to catch up")
+				return errors.New("this node has not received the cluster state yet: wait for it to catch up")
 			}
 			b, err := VerifyBundle(c.Settings.Bundle, c.SigningKey)
 			if err != nil {

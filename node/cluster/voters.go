@@ -160,7 +160,7 @@ func Forecast(group fsm.GroupID, servers []Server, alive func(fsm.NodeID) bool, 
 		group, v0, a0, v0/2+1, v1, a1, v1/2+1, tolerance(v1, a1))
 	switch {
 	case v1 == 0:
-		refused = fmt.Sprintf("%s is the last voter of %s: the group would end", node, group)
+		refused = fmt.Sprintf("%s is the last voter of %s: promote another node first", node, group)
 	case a1 < v1/2+1:
 		refused = fmt.Sprintf("%s would lose its quorum: %d of %d voters would be alive and %d are needed; bring a node back first", group, a1, v1, v1/2+1)
 	}
@@ -185,10 +185,10 @@ func tolerance(voters, alive int) string {
 	case spare < 0:
 		return "quorum is lost"
 	case spare == 0:
-		return "no further node may fail"
+		return "no node failure is tolerated"
 	case spare == 1:
-		return "one more node may fail"
+		return "one node failure is tolerated"
 	default:
-		return fmt.Sprintf("%d more nodes may fail", spare)
+		return fmt.Sprintf("%d node failures are tolerated", spare)
 	}
 }

@@ -47,14 +47,14 @@ var contentTypes = map[string]string{ //nolint:gochecknoglobals // a table, neve
 }
 
 // notBuilt is the page of a program without the console.
-const notBuilt = `<!doctype html><html lang="en"><title>Hive</title><h1>This program has no web console</h1>
-<p>It was built without one, which needs Node.js and npm. <code>make console build</code> builds both, and the archives of a release have them.
-The <code>hive</code> and <code>aws</code> commands do everything without it.</p></html>`
+const notBuilt = `<!doctype html><html lang="en"><title>Hive</title><h1>This binary has no web console</h1>
+<p>Install a release, or run <code>make console build</code>, which requires Node.js and npm.
+All features are also available through the <code>hive</code> and <code>aws</code> commands.</p></html>`
 
 // ServeHTTP answers with a file, or with the first page for the addresses that the browser's program makes up itself.
 func (p *pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		refuse(w, http.StatusMethodNotAllowed, "MethodNotAllowed", "Pages can only be read.")
+		refuse(w, http.StatusMethodNotAllowed, "MethodNotAllowed", "Only GET and HEAD are allowed.")
 		return
 	}
 	name := strings.TrimPrefix(path.Clean(r.URL.Path), "/")
@@ -94,7 +94,7 @@ func (p *pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	plain, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
-		http.Error(w, "the page is damaged", http.StatusInternalServerError)
+		http.Error(w, "the page is corrupt", http.StatusInternalServerError)
 		return
 	}
 	_, _ = io.Copy(w, plain) // likewise

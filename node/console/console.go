@@ -102,7 +102,7 @@ func New(cfg Config) *Server {
 	s.mux.Handle("GET /-/instances/{id}/{way}", s.signedIn(http.HandlerFunc(s.enter)))
 	s.mux.Handle("/-/operate/", s.signedIn(http.StripPrefix("/-/operate", http.HandlerFunc(s.operate))))
 	s.mux.HandleFunc("/-/", func(w http.ResponseWriter, _ *http.Request) {
-		refuse(w, http.StatusNotFound, "NotFound", "The console has no such address.")
+		refuse(w, http.StatusNotFound, "NotFound", "Page not found.")
 	})
 	s.mux.Handle("/", &s.pages)
 	return s
@@ -199,7 +199,7 @@ const maxBody = 256 << 10
 // read decodes a request's JSON. It answers for the caller if that is not possible.
 func read(w http.ResponseWriter, r *http.Request, into any) bool {
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody)).Decode(into); err != nil {
-		refuse(w, http.StatusBadRequest, "BadRequest", "The request cannot be read: "+err.Error())
+		refuse(w, http.StatusBadRequest, "BadRequest", "Invalid request: "+err.Error())
 		return false
 	}
 	return true

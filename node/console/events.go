@@ -48,7 +48,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		}
 	})
 	if err := s.cfg.Events(ctx, account, out.send); err != nil && ctx.Err() == nil {
-		s.cfg.Log.Debug("a stream of events has ended", "err", err) // the page asks again
+		s.cfg.Log.Debug("event stream closed", "err", err) // the page asks again
 	}
 }
 

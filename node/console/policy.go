@@ -20,7 +20,7 @@ func checkPolicy(w http.ResponseWriter, r *http.Request) {
 	}
 	kind, ok := policyKinds[in.Kind]
 	if !ok {
-		refuse(w, http.StatusBadRequest, "BadRequest", "There is no such kind of policy.")
+		refuse(w, http.StatusBadRequest, "BadRequest", "Unknown policy type.")
 		return
 	}
 	var out struct{ Problem, Value string }

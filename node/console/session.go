@@ -49,7 +49,7 @@ func CallerOf(ctx context.Context) (principal.Caller, error) {
 	if c, ok := ctx.Value(callerKey{}).(principal.Caller); ok {
 		return c, nil
 	}
-	return principal.Caller{}, errors.New("nobody has signed in")
+	return principal.Caller{}, errors.New("not signed in")
 }
 
 // fromHere tells whether a request comes from the console's own pages. Cookies alone do not prove that: a browser also sends them with
@@ -71,7 +71,8 @@ func (s *Server) signedIn(next http.Handler) http.Handler {
 		c, err := s.callerOf(r)
 		switch {
 		case errors.Is(err, errNobody):
-			refuse(w, http.StatusUnauthorized, "SignInNeeded", "Sign in first: nobody has, or the session has ended.")
+			refuse(w, http.StatusUnauthorized, "SignInNeeded",
+				"You are not signed in, or your session has expired. Sign in to continue.")
 		case err != nil:
 			s.fault(w, err)
 		default:
@@ -80,7 +81,7 @@ func (s *Server) signedIn(next http.Handler) http.Handler {
 	})
 }
 
-var errNobody = errors.New("nobody has signed in")
+var errNobody = errors.New("not signed in")
 
 func (s *Server) callerOf(r *http.Request) (principal.Caller, error) {
 	cookie, err := r.Cookie(cookieName)
@@ -110,8 +111,9 @@ func (s *Server) fault(w http.ResponseWriter, err error) {
 		refuse(w, refusal.Status, refusal.Code, refusal.Message)
 		return
 	}
-	s.cfg.Log.Warn("the console could not answer", "err", err)
-	refuse(w, http.StatusServiceUnavailable, "Unavailable", "The cluster does not answer now. Try again in a moment; `hive status` on a node tells more.")
+	s.cfg.Log.Warn("console request failed", "err", err)
+	refuse(w, http.StatusServiceUnavailable, "Unavailable",
+		"The cluster is unavailable. Try again shortly, or run `hive status` on a node for details.")
 }
 
 // tellSession tells who has signed in.
@@ -160,15 +162,15 @@ var refusals = []struct { //nolint:gochecknoglobals // a table, never written
 }
 
 var (
-	errWrongKey = errors.New("the access key or its secret is wrong, or the key is inactive")
-	errLink     = errors.New("the link has been used or is too old: `hive console` prints another")
+	errWrongKey = errors.New("the access key ID or secret access key is incorrect, or the key is inactive")
+	errLink     = errors.New("the link has expired or was already used: run `hive console` to get a new one")
 )
 
 // signIn begins a session, which the browser keeps in a cookie that its scripts cannot read.
 func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
 	var in SignIn
 	if !fromHere(r) {
-		refuse(w, http.StatusForbidden, "WrongPage", "Sign in at the console's own page.")
+		refuse(w, http.StatusForbidden, "WrongPage", "Sign in from the console's sign-in page.")
 		return
 	}
 	if !read(w, r, &in) {
@@ -208,7 +210,8 @@ func (s *Server) noteFailure(ctx context.Context, c *principal.Caller, in SignIn
 	if errors.Is(why, iam.ErrMFAMissing) || errors.Is(why, iam.ErrNewPassword) {
 		return // the page asks for the rest
 	}
-	s.cfg.Log.Info("nobody was signed in", "account", in.Account, "user", in.User, "key", in.AccessKey, "remote", c.SourceIP, "cause", why)
+	s.cfg.Log.Info("console sign-in failed", "account", in.Account, "user", in.User, "key", in.AccessKey, "remote",
+		c.SourceIP, "cause", why)
 	if c.Account != "" {
 		s.cfg.SignedIn(ctx, c, why.Error())
 	}

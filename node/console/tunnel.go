@@ -30,11 +30,11 @@ func (s *Server) enter(w http.ResponseWriter, r *http.Request) {
 	instance, way := r.PathValue("id"), r.PathValue("way")
 	guest, err := s.cfg.Enter(ctx, &c, instance, way)
 	if err != nil { // a page cannot read the answer to a refused WebSocket, but why an open one is closed
-		s.cfg.Log.Info("an instance was not opened", "instance", instance, "way", way, "by", c.ARN, "err", err)
+		s.cfg.Log.Info("instance connection failed", "instance", instance, "way", way, "by", c.ARN, "err", err)
 		_ = socket.Close(websocket.StatusPolicyViolation, reason(err))
 		return
 	}
-	s.cfg.Log.Info("an instance was opened", "instance", instance, "way", way, "by", c.ARN, "remote", c.SourceIP)
+	s.cfg.Log.Info("instance connection opened", "instance", instance, "way", way, "by", c.ARN, "remote", c.SourceIP)
 	browser := websocket.NetConn(ctx, socket, websocket.MessageBinary)
 	var work sync.WaitGroup
 	one := func(to, from net.Conn) {

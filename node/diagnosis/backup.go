@@ -15,18 +15,20 @@ func (d *diagnosis) backups() {
 		return
 	}
 	every := time.Duration(b.Every) * time.Second
-	last := "There is no backup yet."
+	last := "No backup exists yet."
 	if !b.Done.IsZero() {
-		last = fmt.Sprintf("The last one is of %s.", b.Done.Format(time.RFC3339))
+		last = fmt.Sprintf("The last backup is from %s.", b.Done.Format(time.RFC3339))
 	}
 	switch {
 	case b.Suspended:
 		d.add(fmt.Sprintf("Backups are suspended: %s belongs to the cluster from which this one was restored.", b.To), last,
-			"If that cluster is gone for good, run `hive backup promote`. Otherwise name another place with "+
-				"`hive backup schedule --every 1h --to PLACE`.")
+			"If that cluster is permanently lost, run `hive backup promote`. "+
+				"Otherwise set another location with `hive backup schedule --every 1h --to LOCATION`.")
 	case !b.Failed.IsZero():
-		d.add(fmt.Sprintf("No backup gets to %s: %s.", b.To, b.Cause), last, "It is tried again by itself. `hive backup create` tries it now.")
+		d.add(fmt.Sprintf("Backups to %s are failing: %s.", b.To, b.Cause), last,
+			"The backup is retried automatically. Run `hive backup create` to retry now.")
 	case !b.Done.IsZero() && d.now.Sub(b.Done) > every+backupSlack:
-		d.add(fmt.Sprintf("The backup to %s is overdue: there should be one every %s.", b.To, every), last, "`hive backup create` writes one now, or tells why it cannot.")
+		d.add(fmt.Sprintf("The backup to %s is overdue: it is scheduled every %s.", b.To, every), last,
+			"Run `hive backup create` to back up now or see the error.")
 	}
 }

@@ -16,12 +16,12 @@ func TestABackupThatFailsOrIsOverdueIsAProblem(t *testing.T) {
 	}{
 		{nil, ""},
 		{&admin.BackupPlan{Every: 3600, Done: now.Add(-time.Hour)}, ""},
-		{&admin.BackupPlan{Every: 3600, Done: now.Add(-2 * time.Hour), To: "/b"}, "The backup to /b is overdue: there should be one every 1h0m0s."},
-		{&admin.BackupPlan{Every: 3600, Done: now, Failed: now, Cause: "no room", To: "/b"}, "No backup gets to /b: no room."},
+		{&admin.BackupPlan{Every: 3600, Done: now.Add(-2 * time.Hour), To: "/b"}, "The backup to /b is overdue: it is scheduled every 1h0m0s."},
+		{&admin.BackupPlan{Every: 3600, Done: now, Failed: now, Cause: "no room", To: "/b"}, "Backups to /b are failing: no room."},
 	} {
 		var got []string
 		for _, p := range Of(admin.Status{Backup: c.plan}, now) {
-			if strings.Contains(p.What, "backup") {
+			if strings.Contains(strings.ToLower(p.What), "backup") {
 				got = append(got, p.What)
 			}
 		}

@@ -49,7 +49,7 @@ func Of(s admin.Status, now time.Time) []Problem {
 	d.backups()
 	d.keys()
 	for _, w := range s.Warnings {
-		d.add(w, "", "The log of this node's daemon tells more.")
+		d.add(w, "", "See this node's log for details.")
 	}
 	return d.found
 }
@@ -69,7 +69,7 @@ func (d *diagnosis) orLed(do string) string {
 	if d.led {
 		return do
 	}
-	return "Nothing can be done before there is a leader again."
+	return "A leader must be elected first."
 }
 
 func (d *diagnosis) formation() {
@@ -77,10 +77,11 @@ func (d *diagnosis) formation() {
 	switch {
 	case !f.Formed && f.Joined < f.Target:
 		d.add(fmt.Sprintf("The cluster is forming: %d of %s joined.", f.Joined, words.Plural(f.Target, "node")), "",
-			"Run the join command on the others"+d.whenLed("; `hive token create` here makes a new token when the first one has expired")+".")
+			"Run the join command on the remaining hosts"+d.whenLed("; if the token has expired, "+
+				"create one with `hive token create`")+".")
 	case !f.Formed:
 		d.add(fmt.Sprintf("All %s joined, and %d acknowledged the final settings.", words.Plural(f.Target, "node"), f.Acknowledged), "",
-			"It forms by itself once the others answer; a node that stays behind may not be running: `hive status` on it.")
+			"The cluster forms once all nodes respond. If a node lags behind, check that it is running with `hive status`.")
 	}
 }
 
@@ -89,8 +90,9 @@ func (d *diagnosis) groups() {
 	for _, g := range d.Groups {
 		switch {
 		case g.State == admin.StateSilent:
-			d.add(fmt.Sprintf("The Raft log of %s does not answer on this node.", g.Group), "What is asked of this node waits. The others go on.",
-				"Look at the disk and at the kernel's messages (`dmesg`). It takes part again by itself once the disk answers.")
+			d.add(fmt.Sprintf("The Raft log of %s is not responding on this node.", g.Group),
+				"Requests to this node are blocked. Other nodes are not affected.",
+				"Check the disk and the kernel log (`dmesg`). The node recovers automatically when the disk responds.")
 		case g.Leader == "":
 			lost = append(lost, g.Group)
 		}
@@ -107,16 +109,18 @@ func (d *diagnosis) groups() {
 			}
 		}
 	}
-	do := "Enough voters are alive: an election should end within seconds. If not, check port 8443 between the nodes and their clocks."
+	do := "Enough voters are alive: an election should complete within seconds. If not, " +
+		"check port 8443 between the nodes and their clocks."
 	switch {
 	case voters == 0:
 		do = "This node knows no voters yet: it has just started, or cannot reach the others on port 8443."
 	case alive <= voters/2:
-		do = fmt.Sprintf("%d of %s are alive and %d are needed: start the others (`hive run` on them), or mend the network to them.",
+		do = fmt.Sprintf("%d of %s are alive and %d are needed: start the others (`hive run` on them), "+
+			"or restore network connectivity.",
 			alive, words.Plural(voters, "voter"), voters/2+1)
-		do += " If their addresses have changed, name one: `hive config peers=NEW-IP`."
+		do += " If their addresses have changed, specify one: `hive config peers=NEW-IP`."
 	}
-	d.add(fmt.Sprintf("No leader in %s: writes and strong reads are refused here.", words.Listed(lost)), "", do)
+	d.add(fmt.Sprintf("No leader in %s: this node rejects writes and consistent reads.", words.Listed(lost)), "", do)
 }
 
 // versions tells which nodes hold new features back.
@@ -132,8 +136,9 @@ func (d *diagnosis) versions() {
 		}
 	}
 	if len(older) > 0 && d.Formed {
-		d.add(fmt.Sprintf("%s: an older version than %s, which other nodes have.", words.Listed(older), newest), "What is new in that version waits, for the older ones could not read it.",
-			"Install it there, and see `hive upgrade plan`.")
+		d.add(fmt.Sprintf("%s: running an older version than other nodes (%s).", words.Listed(older), newest),
+			"New features are disabled until all nodes are upgraded.",
+			"Install the new version, then run `hive upgrade plan`.")
 	}
 }
 
@@ -141,28 +146,30 @@ func (d *diagnosis) members() {
 	for _, m := range d.Members {
 		switch {
 		case m.Health == "suspect":
-			d.add(fmt.Sprintf("%s (%s) is suspect: it has not answered for some seconds.", m.Node, m.Addr), "",
-				"It is counted as dead in a moment, or alive again. If this goes on, look at the network to it.")
+			d.add(fmt.Sprintf("%s (%s) is suspect: it has not responded for several seconds.", m.Node, m.Addr), "",
+				"It will be marked dead or alive shortly. If this persists, check its network connection.")
 		case m.Health == "dead":
 			d.add(fmt.Sprintf("%s (%s) is dead.", m.Node, m.Addr), "",
-				"Start it again with `hive run`; what it missed is handed over by itself."+d.whenLed(d.removal(m)))
+				"Start it with `hive run`; it catches up automatically."+d.whenLed(d.removal(m)))
 		case d.Formed && m.Epoch < d.Epoch:
-			d.add(fmt.Sprintf("%s has acknowledged settings epoch %d, and %d is in force.", m.Node, m.Epoch, d.Epoch), "",
-				"It gets them as soon as it reaches the others.")
+			d.add(fmt.Sprintf("%s has acknowledged settings epoch %d, but the current epoch is %d.", m.Node, m.Epoch, d.Epoch),
+				"",
+				"It receives the settings when it reconnects to the other nodes.")
 		}
 	}
 	if d.Formed && !slices.ContainsFunc(d.Members, func(m admin.Member) bool { return m.Node == d.Node }) && len(d.Members) > 0 {
-		d.add("This node is not a member of the cluster any more.", "",
-			"Stop it and take its directory away; to come back it joins again with a token.")
+		d.add("This node is no longer a member of the cluster.", "",
+			"Stop it and remove its data directory. To add it back, join with a new token.")
 	}
 }
 
 // removal describes how to replace a node that is lost for good.
 func (d *diagnosis) removal(m admin.Member) string {
 	if !d.Formed || !slices.Contains(m.Caps, cluster.CapS3) {
-		return fmt.Sprintf(" If it is gone for good: `hive node remove %s`.", m.Node)
+		return fmt.Sprintf(" If it is permanently lost, run `hive node remove %s`.", m.Node)
 	}
-	return fmt.Sprintf(" If it is gone for good: `hive node remove %s --force`, then join another node: it takes the places for objects.", m.Node)
+	return fmt.Sprintf(" If it is permanently lost, run `hive node remove %s --force`, "+
+		"then join another node to take over its shard slots.", m.Node)
 }
 
 // places reports the places of removed nodes.
@@ -178,25 +185,27 @@ func (d *diagnosis) places() {
 				living++
 			}
 		}
-		do := "Living nodes take them by themselves, one after the other."
+		do := "They are reassigned to live nodes automatically."
 		if living < p.Each {
-			do = "Join another node with the capability s3: it takes them by itself." + d.whenLed(" `hive token create` prints the command.")
+			do = "Join another node with the s3 capability to take them over." + d.whenLed(" `hive token create` prints the "+
+				"command.")
 		}
 		if !d.led {
-			do += " That needs a leader first."
+			do += " This requires a leader."
 		}
-		d.add(fmt.Sprintf("%d of %d places for objects are vacant: their node was removed.", p.Vacant, p.All),
-			d.unlessLost("Objects there have a shard less than they should: another node away can make them unreadable."),
+		d.add(fmt.Sprintf("%d of %d shard slots are vacant: their node was removed.", p.Vacant, p.All),
+			d.unlessLost("The affected objects are degraded: another node failure can make them unreadable."),
 			do)
 	}
 	if p.Growth != "" && p.Each == 1 && p.Vacant == 0 {
-		d.add("Each object has one copy, though the cluster has the nodes for "+p.Growth+".", "If a disk is lost, so are its objects.",
-			"`hive placement grow` has the nodes keep more shards of each object.")
+		d.add("Objects have no redundancy, although the cluster has enough nodes for "+p.Growth+".",
+			"If a disk is lost, so are its objects.",
+			"Run `hive placement grow` to add redundancy.")
 	}
 	if p.Filling > 0 {
-		d.add(fmt.Sprintf("%d of %d places for objects are being filled by nodes that took them over.", p.Filling, p.All),
-			d.unlessLost("Until that is done, another node away can make objects unreadable."),
-			"Take no other node away before. It ends by itself.")
+		d.add(fmt.Sprintf("%d of %d shard slots are being rebuilt on their new nodes.", p.Filling, p.All),
+			d.unlessLost("Until the rebuild completes, another node failure can make objects unreadable."),
+			"Wait for it to complete before you stop or remove another node.")
 	}
 }
 
@@ -207,18 +216,21 @@ func (d *diagnosis) volumeLogs() {
 		return
 	}
 	if l.Lacking > 0 {
-		do := "Other nodes get the copies by themselves."
+		do := "The replicas are rebuilt on other nodes automatically."
 		if !d.led {
-			do += " That needs a leader first."
+			do += " This requires a leader."
 		}
-		d.add(verb(l.Lacking, "volume", "lacks", "lack")+" a copy of the log.", "Their latest writes may not survive another loss.", do)
+		d.add(verb(l.Lacking, "volume", "is missing", "are missing")+" a log replica.",
+			"Recent writes may not survive another failure.", do)
 	}
 	if l.Homeless > 0 {
-		d.add("No node can take a copy of the log of "+words.Plural(l.Homeless, "volume")+".", "",
-			"Join another node with the capability ebs, or free space on the disks."+d.whenLed(" `hive token create` prints the command."))
+		d.add("No node can host a log replica for "+words.Plural(l.Homeless, "volume")+".", "",
+			"Join another node with the ebs capability, or free up disk space."+d.whenLed(" `hive token create` prints the "+
+				"command."))
 	}
 	if l.Waiting > 0 {
-		d.add("The log of "+words.Plural(l.Waiting, "volume")+" cannot get new copies now: most copies are away, or the instance is on a node that is.", "",
+		d.add("The log replicas of "+words.Plural(l.Waiting,
+			"volume")+" cannot be rebuilt: most replicas or the instance's node are unreachable.", "",
 			"Bring the nodes back, or stop the instances that were on them (`aws ec2 stop-instances --force`).")
 	}
 }
@@ -229,18 +241,19 @@ const stalledAfter = 2 * time.Minute
 func (d *diagnosis) repair() {
 	r := d.Repair
 	if stands := d.now.Sub(r.Since); r.Owed > 0 && !r.Since.IsZero() && stands >= stalledAfter && d.whole && d.led && (d.Places == nil || d.Places.Vacant == 0) {
-		d.add(fmt.Sprintf("%s owed to nodes that missed them, and the number has not fallen for %s though all nodes are alive.",
+		d.add(fmt.Sprintf("%s pending handoff, with no progress for %s although all nodes are alive.",
 			verb(r.Owed, "shard", "is", "are"), stands.Round(time.Second)),
-			"Their objects are readable, but may not survive another loss.",
-			"Look for `hand-over is tried again later` in the nodes' logs: it names the cause, such as a full disk.")
+			"The affected objects are readable but may not survive another failure.",
+			"Search for `hand-over is tried again later` in the nodes' logs: it shows the cause, such as a full disk.")
 	}
 	if r.Rotten > 0 {
-		d.add(fmt.Sprintf("This node found %s with wrong bytes.", words.Plural(r.Rotten, "shard")), "",
-			"They are repaired from the others by themselves; if the number grows, the disk is failing: replace the node.")
+		d.add(fmt.Sprintf("This node found corruption in %s.", words.Plural(r.Rotten, "shard")), "",
+			"Corrupt shards are repaired automatically. If the count grows, the disk is failing: replace the node.")
 	}
 	if r.Unsafe > 0 {
-		d.add(fmt.Sprintf("%s fewer shards than the profile wants.", verb(r.Unsafe, "blob", "has", "have")), "",
-			"They are rewritten by themselves when enough nodes are alive; do not take another node away before.")
+		d.add(fmt.Sprintf("%s fewer shards than the erasure coding profile requires.", verb(r.Unsafe, "blob", "has", "have")),
+			"",
+			"They are rewritten automatically when enough nodes are alive. Do not stop or remove another node until then.")
 	}
 }
 

@@ -31,7 +31,7 @@ func (f Formation) Complete() bool {
 // String tells the progress in a line.
 func (f Formation) String() string {
 	if f.Target == 0 {
-		return "waiting for the cluster's log to arrive"
+		return "waiting for the Raft log to replicate"
 	}
 	target := max(f.Target, f.Joined) // nodes can join beyond the target size
 	return fmt.Sprintf("joined %d of %d, acknowledged %d of %d", f.Joined, target, f.Acknowledged, target)

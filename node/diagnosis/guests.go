@@ -8,7 +8,7 @@ import (
 	"hive/node/admin"
 )
 
-const fencedCosts = "A fenced guest has no network, and its disks wait."
+const fencedCosts = "A fenced instance has no network access, and its disk I/O is paused."
 
 // absentGuests names the instances of absent nodes.
 func (d *diagnosis) absentGuests() {
@@ -19,13 +19,13 @@ func (d *diagnosis) absentGuests() {
 					"see `hive instance why`. Or bring the node back.")
 		}
 		if len(a.Waiting) > 0 {
-			d.add(fmt.Sprintf("Instances wait for the daemon of %s: %s.", a.Node, words.Listed(a.Waiting)),
-				"They cannot be changed, and their disks wait unless the daemon runs.",
+			d.add(fmt.Sprintf("Instances are waiting for the daemon of %s: %s.", a.Node, words.Listed(a.Waiting)),
+				"They cannot be modified, and their disk I/O is paused while the daemon is down.",
 				"Start the daemon, or check its disk and port 8443. After instances.restart-after they restart elsewhere.")
 		}
 		if len(a.Unfenced) > 0 {
 			d.add(fmt.Sprintf("Instances without auto-recovery may still run on %s: %s.", a.Node, words.Listed(a.Unfenced)),
-				"They are never fenced, so they cannot be stopped or started elsewhere while the node is absent.",
+				"They are never fenced, so they cannot be stopped or started elsewhere while the node is unreachable.",
 				"Bring the node back."+d.whenLed(fmt.Sprintf(" Or power its host off and run `hive node remove %s`.", a.Node)))
 		}
 	}
@@ -33,8 +33,8 @@ func (d *diagnosis) absentGuests() {
 
 // unleased describes a node that cannot renew its lease.
 func (d *diagnosis) unleased(node fsm.NodeID, t admin.Trouble) {
-	what := fmt.Sprintf("%s has been without its lease%s (%s).", node, d.since(t), t.Cause)
-	costs := "Its guests keep running, but cannot be changed."
+	what := fmt.Sprintf("%s has been unable to renew its lease%s (%s).", node, d.since(t), t.Cause)
+	costs := "Its instances keep running but cannot be modified."
 	if len(t.Instances) > 0 {
 		what, costs = fmt.Sprintf("%s Fenced instances: %s.", what, words.Listed(t.Instances)), fencedCosts
 	}

@@ -16,7 +16,9 @@ func (d *diagnosis) keys() {
 		}
 	}
 	if len(d.Rotating) > 0 && len(down) > 0 {
-		d.add(fmt.Sprintf("The rotation of keys (%s) waits for %s.", words.Listed(d.Rotating), words.Listed(down)), "The old and the new key both work meanwhile.",
-			"Start it."+d.whenLed(" If it is gone for good: `hive node remove NODE --force`. `hive key list` shows more."))
+		d.add(fmt.Sprintf("Key rotation (%s) is waiting for %s.", words.Listed(d.Rotating), words.Listed(down)),
+			"Both the old and the new key remain valid.",
+			"Start the node."+d.whenLed(" If it is permanently lost, run `hive node remove NODE --force`. "+
+				"See `hive key list` for details."))
 	}
 }

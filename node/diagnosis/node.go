@@ -13,7 +13,8 @@ import (
 )
 
 // moreRoom is the remedy for a full disk.
-const moreRoom = "Delete objects or volumes, or give the node another disk for objects (`hive disk add`), or stop the node, copy its directory to a larger disk, and start it there."
+const moreRoom = "Delete objects or volumes, add a data disk (`hive disk add`), " +
+	"or stop the node and move its data directory to a larger disk."
 
 // nodes reports the problems that each node has reported.
 func (d *diagnosis) nodes() {
@@ -21,8 +22,8 @@ func (d *diagnosis) nodes() {
 	d.bare()
 	for _, n := range d.Nodes {
 		if n.Error != "" {
-			d.add(fmt.Sprintf("%s is alive, but does not say how it is: %s.", n.Node, n.Error), "",
-				fmt.Sprintf("Run `hive status` on it. An older version of hive cannot say it (%s has %s).", d.Node, d.Version))
+			d.add(fmt.Sprintf("%s is alive but did not report its health: %s.", n.Node, n.Error), "",
+				fmt.Sprintf("Run `hive status` on that node. Older versions do not report health (%s runs %s).", d.Node, d.Version))
 			continue
 		}
 		n.Troubles = slices.DeleteFunc(slices.Clone(n.Troubles), aboutClocks)
@@ -56,13 +57,15 @@ func (d *diagnosis) bare() {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(causes)) {
-		what, do := fmt.Sprintf("%s does not encrypt the traffic of instances yet", id), fmt.Sprintf(
-			"It begins by itself within seconds. If it does not, look at the log of its daemon, and whether its version is %s, as here.", d.Version)
+		what, do := fmt.Sprintf("%s does not encrypt instance traffic yet", id), fmt.Sprintf(
+			"Encryption should start within seconds. If it does not, check the node's log and that it also runs version %s.",
+			d.Version)
 		if cause := causes[id]; cause != "" {
 			what += ": " + cause
-			do = fmt.Sprintf("Remove the cause on %s: WireGuard needs UDP port 5789 there for itself. The node tries again by itself.", id)
+			do = fmt.Sprintf("Fix the cause on %s: WireGuard needs exclusive use of UDP port 5789. "+
+				"The node retries automatically.", id)
 		}
-		d.add(what+".", "Its instances are cut off from those on nodes that encrypt.", do)
+		d.add(what+".", "Its instances cannot reach instances on nodes that encrypt traffic.", do)
 	}
 }
 
@@ -73,7 +76,7 @@ func (d *diagnosis) disk(n admin.NodeHealth) {
 		return
 	}
 	d.add(fmt.Sprintf("The disk of %s is nearly full: %s of %s are left for objects and volumes.", n.Node, words.Size(Room(*n.Disk)), words.Size(n.Disk.Total)),
-		"When none is left, objects that have a place there are refused, and volumes there wait.", moreRoom)
+		"When it is full, object writes to this node are rejected and its volume writes are paused.", moreRoom)
 }
 
 // trouble describes a reported trouble. count is the number of volumes or groups that have it.
@@ -84,31 +87,44 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 	}
 	switch t.Kind {
 	case admin.TroubleDiskLost:
-		d.add(fmt.Sprintf("%s does without its disk %s: %s.", node, t.Disk, t.Cause), "Its shards are made again on the node's other disks, as far as they have room.",
-			fmt.Sprintf("Mount it again or put another disk there, then run `hive disk add %s` on the node. Or do without it: `hive disk remove %s`.", t.Disk, t.Disk))
+		d.add(fmt.Sprintf("%s has taken disk %s out of service: %s.", node, t.Disk, t.Cause),
+			"Its shards are rebuilt on the node's other disks as free space allows.",
+			fmt.Sprintf("Remount or replace the disk, then run `hive disk add %s` on the node. To remove it instead, "+
+				"run `hive disk remove %s`.", t.Disk, t.Disk))
 	case admin.TroubleDiskHangs:
 		if t.Disk != "" {
-			d.add(fmt.Sprintf("The disk %s of %s has not answered%s.", t.Disk, node, d.since(t)), "The node's other disks take new shards. After five minutes they get those of this disk too.",
-				"Look at the disk and at the kernel's messages (`dmesg`).")
+			d.add(fmt.Sprintf("Disk %s of %s has not responded%s.", t.Disk, node, d.since(t)),
+				"New shards go to the node's other disks. After five minutes, this disk's shards are rebuilt on them.",
+				"Check the disk and the kernel log (`dmesg`).")
 			return
 		}
-		d.add(fmt.Sprintf("The disk of %s has not answered%s.", node, d.since(t)), "The others do without it; its instances wait.",
-			"Look at the disk and at the kernel's messages (`dmesg`). If it does not come back, stop the machine.")
+		d.add(fmt.Sprintf("The disk of %s has not responded%s.", node, d.since(t)),
+			"The cluster continues without this node; its instances are blocked.",
+			"Check the disk and the kernel log (`dmesg`). If the disk does not recover, shut down the host.")
 	case admin.TroubleDiskFull:
-		d.add(fmt.Sprintf("The disk of %s is full.", node), "Objects that have a place there are refused, and volumes there wait. Reads and deletes go on.", moreRoom)
+		d.add(fmt.Sprintf("The disk of %s is full.", node),
+			"Object writes to this node are rejected and its volume writes are paused. Reads and deletes still work.", moreRoom)
 	case admin.TroubleDisk:
-		d.add(fmt.Sprintf("%s takes no writes: %s.", node, t.Cause), "What it misses is kept by the others.",
-			"Look at the disk, then restart the node's daemon."+d.whenLed(" If the disk has failed, replace the node: `hive node remove`, then a new one that joins."))
+		d.add(fmt.Sprintf("%s is rejecting writes: %s.", node, t.Cause), "Other nodes store the writes that it misses.",
+			"Check the disk, then restart the node's daemon."+d.whenLed(" If the disk has failed, replace the node: "+
+				"run `hive node remove`, then join a new one."))
 	case admin.TroubleRaft:
-		d.add(fmt.Sprintf("%s cannot lead %s: %s.", node, t.Group, t.Cause), "One voter less can be lost.", "Look at its disk. It takes part again by itself once that answers.")
+		d.add(fmt.Sprintf("%s cannot lead %s: %s.", node, t.Group, t.Cause), "The group tolerates one less voter failure.",
+			"Check its disk. The node recovers automatically when the disk responds.")
 	case admin.TroubleRepair:
-		d.add(fmt.Sprintf("%s makes its shards again%s, for %s: %d of %s were looked at.", node, d.since(t), t.Cause, t.Count, words.Plural(int(t.Total), "blob")),
-			"Until that is done, another node away can make objects unreadable.", "Take no other node away before. It ends by itself.")
+		what := fmt.Sprintf("%s is rebuilding shards (%s)", node, t.Cause)
+		if !t.Since.IsZero() {
+			what += fmt.Sprintf(": %d of %s checked, running%s", t.Count, words.Plural(int(t.Total), "blob"), d.since(t))
+		}
+		d.add(what+".",
+			"Until the rebuild completes, another node failure can make objects unreadable.",
+			"Wait for it to complete before you stop or remove another node.")
 	case admin.TroubleLost:
 		if d.unfilled() {
 			return // restored reports it
 		}
-		d.add(fmt.Sprintf("%s cannot mend %s: too few of their shards are left.", node, words.Plural(int(t.Count), "blob")), "Their objects cannot be read.",
+		d.add(fmt.Sprintf("%s cannot repair %s: too few shards are left.", node, words.Plural(int(t.Count), "blob")),
+			"The affected objects cannot be read.",
 			lostRemedy)
 	case admin.TroubleQuarantine:
 		d.quarantine(node, t)
@@ -117,36 +133,45 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 	case admin.TroubleAddressGone:
 		d.add(fmt.Sprintf("The address of %s has changed: its host does not have %s.", node, t.Cause),
 			"Other nodes and clients cannot reach it.",
-			"Give the host its address back, or run `hive config advertise=NEW-IP` there (`bind=NEW-IP` if it has a bind "+
-				"address) and restart the daemon.")
+			"Restore the host's address, "+
+				"or run `hive config advertise=NEW-IP` there (`bind=NEW-IP` if it has a bind address) and restart the daemon.")
 	case admin.TroubleAddressChanged:
 		d.add(fmt.Sprintf("The address of %s has changed from %s.", node, t.Cause),
 			"The cluster uses the new address. Clients and DNS records may still have the old one.",
-			"Give the host a fixed address, run `hive config advertise=NEW-IP` there and restart the daemon.")
+			"Assign the host a static address, run `hive config advertise=NEW-IP` there and restart the daemon.")
 	case admin.TroubleLease:
 		d.unleased(node, t)
 	case admin.TroubleBGP:
-		d.add(fmt.Sprintf("%s has no BGP session with %s.", node, t.Cause), "The router may not lead to the public addresses of instances there.",
-			"Look whether the router has the node as a neighbour with the same ASNs and password, and lets it reach TCP port 179.")
+		d.add(fmt.Sprintf("%s has no BGP session with %s.", node, t.Cause),
+			"The router may have no route to the public IP addresses of the node's instances.",
+			"Check that the router has the node as a neighbor with matching ASNs and password, and allows TCP port 179.")
 	case admin.TroubleReplica:
-		d.add(fmt.Sprintf("The replication from %s is held up%s.", t.Cause, d.since(t)), "The other bucket does not get new objects. None is lost: they are copied later.",
-			"Look whether the destination runs and admits the keys: `hive replication-target test`. `hive replication status` counts what is due.")
+		d.add(fmt.Sprintf("Replication from %s has been stalled%s.", t.Cause, d.since(t)),
+			"The destination is not receiving new objects. They remain queued and will be replicated later.",
+			"Check the destination and credentials with `hive replication-target test`. "+
+				"`hive replication status` shows the backlog.")
 	case admin.TroubleSwitch:
-		d.add(fmt.Sprintf("Open vSwitch does not run on %s, and the setting network.driver has it connect instances.", node), "No instance can start there. Those that the kernel connects go on.",
-			"Install the package openvswitch-switch there and start its service, or give the kernel that task: `hive cluster settings network.driver=`.")
+		d.add(fmt.Sprintf("Open vSwitch is not running on %s, but the network.driver setting requires it.", node),
+			"Instances cannot start on this node. Instances that use the kernel driver are not affected.",
+			"Install and start openvswitch-switch on the node, or switch to the kernel driver: "+
+				"`hive cluster settings network.driver=`.")
 	case admin.TroubleWritesWait:
-		d.add(fmt.Sprintf("Writes of %s on %s wait for room%s.", volumes, node, d.since(t)), "Their guests stand still; nothing is lost.", moreRoom+" They go on by themselves.")
+		d.add(fmt.Sprintf("Writes to %s on %s have been waiting for free space%s.", volumes, node, d.since(t)),
+			"The affected instances are blocked; no data is lost.", moreRoom+" Writes resume automatically.")
 	case admin.TroubleFlushesWait:
-		d.add(fmt.Sprintf("Writes of %s on %s wait for the nodes that keep copies%s.", volumes, node, d.since(t)), "Their guests stand still; nothing is lost.",
-			"Bring these nodes back: they are dead, full or hang, as told here. The writes go on by themselves.")
+		d.add(fmt.Sprintf("Writes to %s on %s have been waiting for a quorum of log replicas%s.", volumes, node, d.since(t)),
+			"The affected instances are blocked; no data is lost.",
+			"Restore the nodes reported here as dead, full or unresponsive. Writes resume automatically.")
 	case admin.TroubleCopyAway:
-		d.add(fmt.Sprintf("%s does not keep up its copies of %s that %s serves%s.", t.Copy, volumes, node, d.since(t)), "Their latest writes may not survive another loss.",
-			fmt.Sprintf("Bring %s back, or look at its disk. It catches up by itself.", t.Copy))
+		d.add(fmt.Sprintf("The log replicas on %s of %s served by %s have been lagging%s.",
+			t.Copy, volumes, node, d.since(t)), "Recent writes may not survive another failure.",
+			fmt.Sprintf("Bring %s back, or check its disk. It catches up automatically.", t.Copy))
 	case admin.TroubleCopyLost:
-		d.add(fmt.Sprintf("%s had copies of the log of %s and was removed.", t.Copy, volumes), "Their latest writes may not survive another loss.",
-			d.orLed("Other nodes get new copies by themselves."))
+		d.add(fmt.Sprintf("%s had log replicas of %s and was removed.", t.Copy, volumes),
+			"Recent writes may not survive another failure.",
+			d.orLed("The replicas are rebuilt on other nodes automatically."))
 	default: // reported by a newer version
-		d.add(fmt.Sprintf("%s tells of %s: %s", node, t.Kind, t.Cause), "", "The log of its daemon tells more.")
+		d.add(fmt.Sprintf("%s reports %s: %s", node, t.Kind, t.Cause), "", "See the node's log for details.")
 	}
 }
 

@@ -18,22 +18,25 @@ const (
 func (d *diagnosis) notifications() {
 	for _, name := range slices.Sorted(maps.Keys(d.Backlogs)) {
 		b := d.Backlogs[name]
-		test := fmt.Sprintf("See `hive notification-target list`, and try it with `hive notification-target test %s`.", name)
+		test := fmt.Sprintf("See `hive notification-target list`, "+
+			"and test the target with `hive notification-target test %s`.", name)
 		if b.Waiting > 0 && d.now.Sub(b.Since) > slowTarget {
 			why := ""
 			if b.Problem != "" {
 				why = ": " + b.Problem
 			}
-			d.add(fmt.Sprintf("%s for the target %s%s.", verb(int(b.Waiting), "event notification", "waits", "wait"), name, why),
-				"They are sent again by themselves. After 3 days, or if they are too many, the oldest are dropped.", test)
+			d.add(fmt.Sprintf("%s pending for target %s%s.", verb(int(b.Waiting), "event notification", "is", "are"), name, why),
+				"Delivery is retried automatically. The oldest are dropped after 3 days or when the queue is full.", test)
 		}
 		if b.Dropped > 0 && d.now.Sub(b.Last) < recentDrop {
-			d.add(fmt.Sprintf("%s for the target %s, the last at %s.", verb(int(b.Dropped), "event notification", "was dropped", "were dropped"), name, b.Last.Format(time.RFC3339)),
-				"The target does not know of these changes.", test)
+			d.add(fmt.Sprintf("%s for target %s, most recently at %s.",
+				verb(int(b.Dropped), "event notification", "was dropped", "were dropped"), name, b.Last.Format(time.RFC3339)),
+				"The target was not notified of these changes.", test)
 		}
 	}
 	if d.Untold > 0 {
-		d.add(fmt.Sprintf("Objects changed faster than notifications could be sent: no target was told of %s.", words.Plural(int(d.Untold), "change")),
-			"The targets do not know of these changes.", "Compare their state with a listing of the buckets.")
+		d.add(fmt.Sprintf("Objects changed faster than notifications could be sent: none were sent for %s.",
+			words.Plural(int(d.Untold), "change")),
+			"The targets were not notified of these changes.", "Compare their state with a listing of the buckets.")
 	}
 }

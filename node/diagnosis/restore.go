@@ -6,8 +6,8 @@ import (
 )
 
 // lostRemedy is the remedy for objects with too few shards.
-const lostRemedy = "`hive unreadable` lists them. Bring nodes back that may have their shards, or copy them from a " +
-	"backup with `hive backup fill`. Otherwise write them again or delete them."
+const lostRemedy = "`hive unreadable` lists them. Bring nodes back that may have their shards, " +
+	"or restore them from a backup with `hive backup fill`. Otherwise rewrite or delete them."
 
 // unfilled reports whether content is missing because the cluster was just restored.
 func (d *diagnosis) unfilled() bool { return d.Restored != nil && d.Restored.Unfilled }
@@ -19,17 +19,18 @@ func (d *diagnosis) restored() {
 		return
 	}
 	if r.Unfilled {
-		do := "When all nodes have joined, run `hive backup fill --from PLACE --key FILE`."
+		do := "When all nodes have joined, run `hive backup fill --from LOCATION --key FILE`."
 		if !r.HasData {
-			do = "The backup was made without --data. If another one has the content, name it to `hive backup fill`."
+			do = "The backup was created without --data. If another backup has the data, pass it to `hive backup fill`."
 		}
-		d.add(fmt.Sprintf("This cluster is restored from a backup of %s, and its content is not back yet.", r.From),
-			"Objects, volumes and snapshots without content cannot be read.", do+" `hive unreadable` lists what is missing.")
+		d.add(fmt.Sprintf("This cluster was restored from a backup of %s, but its data has not been copied yet.", r.From),
+			"Objects, volumes and snapshots cannot be read until their data is restored.",
+			do+" `hive unreadable` lists what is missing.")
 	}
 	if len(r.Suspended) > 0 {
-		d.add(fmt.Sprintf("This cluster is in standby, because its original %s may still run.", r.From),
+		d.add(fmt.Sprintf("This cluster is in standby, because its original %s may still be running.", r.From),
 			"Suspended: "+strings.Join(r.Suspended, ", ")+".",
-			"If the original is gone for good, run `hive backup promote`. In a drill, leave it so.")
+			"If the original is permanently lost, run `hive backup promote`. In a drill, no action is needed.")
 	}
 }
 

@@ -48,15 +48,17 @@ func SinglePoints(s admin.Status) []SinglePoint {
 			return !slices.ContainsFunc(caps, func(c string) bool { return !slices.Contains(m.Caps, c) })
 		}
 	}
-	const storage = "Give three nodes the capability s3 (`hive config`), then run `hive placement grow`."
+	const storage = "Enable the s3 capability on three nodes (`hive config`), then run `hive placement grow`."
 	return slices.DeleteFunc([]SinglePoint{
 		{"all changes (Raft quorum)", fewerThan(3, func(m admin.Member) bool { return m.Suffrage == "Voter" }),
-			"Three nodes must vote. A new node does once it has caught up: see `hive raft list-peers`."},
+			"Three voters are required. A new node is promoted once it has caught up: see `hive raft list-peers`."},
 		{"S3 and volume reads", s.Places.NeededForReads, storage},
 		{"S3 writes and volume checkpoints", s.Places.NeededForWrites, storage},
-		{"volume writes", fewerThan(3, with(cluster.CapEBS)), "Give three nodes the capability ebs (`hive config`)."},
-		{"all instances", fewerThan(2, with(cluster.CapEC2, cluster.CapVPC)), "Give another node the capabilities ec2 and vpc (`hive config`)."},
-		{"the AWS API on port 9999", fewerThan(2, with(cluster.CapAPI)), "Give another node the capability api (`hive config`)."},
+		{"volume writes", fewerThan(3, with(cluster.CapEBS)), "Enable the ebs capability on three nodes (`hive config`)."},
+		{"all instances", fewerThan(2, with(cluster.CapEC2, cluster.CapVPC)),
+			"Enable the ec2 and vpc capabilities on another node (`hive config`)."},
+		{"the AWS API on port 9999",
+			fewerThan(2, with(cluster.CapAPI)), "Enable the api capability on another node (`hive config`)."},
 	}, func(p SinglePoint) bool { return len(p.Nodes) == 0 })
 }
 

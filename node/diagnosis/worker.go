@@ -19,7 +19,7 @@ func (d *diagnosis) quarantine(node fsm.NodeID, t admin.Trouble) {
 		what += fmt.Sprintf(" It has quarantined %d more: see `hive status -o json`.", t.Total-1)
 	}
 	d.add(what, "Background work for a quarantined resource is suspended. Other resources are not affected.",
-		"Have its owner change or delete the resource, which releases it. "+reportBug)
+		"To release the resource, ask its owner to modify or delete it. "+reportBug)
 }
 
 func (d *diagnosis) workerPanic(node fsm.NodeID, t admin.Trouble) {

@@ -64,13 +64,16 @@ func fileSystem(dir string, kind int64) Finding {
 	f := Finding{Check: "file system", What: dir + " is on " + name}
 	switch name {
 	case "tmpfs", "ramfs":
-		f.Grade, f.Costs, f.Do = Problem, "Everything is lost when this machine restarts.", "Choose a directory on a disk."
+		f.Grade, f.Costs, f.Do = Problem, "All data is lost when this host reboots.", "Choose a directory on a disk."
 	case "overlay":
-		f.Grade, f.Costs, f.Do = Warning, "In a container, the data goes with the container.", "Mount a disk or a volume there."
+		f.Grade, f.Costs, f.Do = Warning, "In a container, the data is deleted with the container.",
+			"Mount a disk or a volume there."
 	case "nfs", "smb", "cifs", "fuse", "ceph":
-		f.Grade, f.Costs, f.Do = Warning, "Syncs and locks of such file systems do not always keep their promise: a power failure can cost data.", "Choose a disk of this machine, with ext4 or XFS."
+		f.Grade, f.Costs, f.Do = Warning,
+			"This file system may not honor syncs and locks: a power failure can cause data loss.",
+			"Choose a local disk with ext4 or XFS."
 	case "":
-		return fine("file system", "%s is on one of type %#x", dir, kind)
+		return fine("file system", "%s is on a file system of type %#x", dir, kind)
 	default:
 		f.Grade = OK
 	}
@@ -81,9 +84,11 @@ func space(dir string, free, total uint64) Finding {
 	f := fine("space", "%s has %s free of %s", dir, gib(free), gib(total))
 	switch {
 	case free < leastFree:
-		f.Grade, f.Costs, f.Do = Problem, "1 GiB stays free on each disk, so this node takes no objects.", "Make room, or choose another disk."
+		f.Grade, f.Costs, f.Do = Problem, "1 GiB is reserved on each disk, so this node cannot store objects.",
+			"Free up space, or choose another disk."
 	case free < littleFree:
-		f.Grade, f.Costs, f.Do = Warning, "It is full soon, and then this node takes no writes.", "Make room, or choose another disk."
+		f.Grade, f.Costs, f.Do = Warning, "The disk is nearly full. When it is full, this node rejects writes.",
+			"Free up space, or choose another disk."
 	}
 	return f
 }
@@ -116,20 +121,22 @@ func directIO(dir, path string) Finding {
 	switch err = errors.Join(err, unix.Munmap(page)); {
 	case errors.Is(err, unix.EINVAL):
 		return Finding{
-			Check: "direct I/O", Grade: Warning, What: "the file system of " + dir + " refuses O_DIRECT",
-			Costs: "Large objects go through the page cache, and push out what guests and small objects need.", Do: "Choose a disk with ext4 or XFS.",
+			Check: "direct I/O", Grade: Warning, What: "the file system of " + dir + " does not support O_DIRECT",
+			Costs: "Large objects go through the page cache and evict the data of instances and small objects.",
+			Do:    "Choose a disk with ext4 or XFS.",
 		}
 	case err != nil:
 		return unknown("direct I/O", err)
 	}
-	return fine("direct I/O", "the file system of %s accepts O_DIRECT", dir)
+	return fine("direct I/O", "the file system of %s supports O_DIRECT", dir)
 }
 
 // speed judges how long a small write takes to be durable.
 func speed(dir string, took time.Duration) Finding {
-	f := fine("sync", "a small write to %s is durable after %s", dir, short(took))
+	f := fine("sync", "syncing a small write to %s takes %s", dir, short(took))
 	if took > slowSync {
-		f.Grade, f.Costs, f.Do = Warning, "Every change and every object waits for it, several times.", "Use an SSD, best with protection against power loss, and look for what else keeps the disk busy."
+		f.Grade, f.Costs, f.Do = Warning, "Every write incurs this latency several times.",
+			"Use an SSD, preferably with power-loss protection, and check for other load on the disk."
 	}
 	return f
 }

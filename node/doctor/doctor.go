@@ -53,9 +53,9 @@ func Examine(ctx context.Context, h Host, now func(step string)) (out []Finding)
 	now("clock, memory and limits")
 	add(clock(), memory(), openFiles(h.Daemon))
 	if !h.Guests {
-		return append(out, Finding{Check: "instances", Grade: OK, What: "this node runs none, so what they need is not examined"})
+		return append(out, Finding{Check: "instances", Grade: OK, What: "skipped: this node does not run instances"})
 	}
-	now("the kernel's networks")
+	now("kernel networking")
 	add(networks(), limits(cgroup.Supported(), cgroup.Parent{Dir: cgroup.Delegated}.Check(), h.Daemon != 0))
 	now("QEMU and KVM")
 	add(emulation(ctx)...)
@@ -75,8 +75,10 @@ func fine(check, format string, args ...any) Finding {
 
 // unknown returns the finding of a check that could not be made.
 func unknown(check string, err error) Finding {
-	return Finding{Check: check, Grade: Warning, What: "could not be examined: " + err.Error(), Costs: "It may be fine or not.",
-		Do: map[bool]string{true: "Look at the error.", false: "Run the command as root."}[os.Geteuid() == 0]}
+	return Finding{Check: check, Grade: Warning, What: "could not be checked: " + err.Error(),
+		Costs: "Problems may go undetected.",
+		Do: map[bool]string{true: "Resolve the error and try again.",
+			false: "Run the command as root."}[os.Geteuid() == 0]}
 }
 
 // gib returns a size in GiB.

@@ -21,13 +21,13 @@ func TestADiskIsJudgedByItsKindAndRoom(t *testing.T) {
 		say  string
 	}{
 		{fileSystem("/d", unix.EXT4_SUPER_MAGIC), OK, "ext4"},
-		{fileSystem("/d", unix.TMPFS_MAGIC), Problem, "lost when this machine restarts"},
+		{fileSystem("/d", unix.TMPFS_MAGIC), Problem, "lost when this host reboots"},
 		{fileSystem("/d", unix.NFS_SUPER_MAGIC), Warning, "nfs"},
 		{fileSystem("/d", 0x1234), OK, "0x1234"},
 		{directIO("/d", "/proc/self/status"), Warning, "through the page cache"},
 		{space("/d", 100*gib, 200*gib), OK, "100.0 GiB free of 200.0 GiB"},
-		{space("/d", 5*gib, 200*gib), Warning, "full soon"},
-		{space("/d", gib/2, 200*gib), Problem, "takes no objects"},
+		{space("/d", 5*gib, 200*gib), Warning, "nearly full"},
+		{space("/d", gib/2, 200*gib), Problem, "cannot store objects"},
 	} {
 		if text := c.f.What + c.f.Costs; c.f.Grade != c.want || !strings.Contains(text, c.say) {
 			t.Errorf("got %s: %s; want %s with %q", c.f.Grade, text, c.want, c.say)
@@ -41,7 +41,7 @@ func TestADiskIsJudgedByItsKindAndRoom(t *testing.T) {
 func TestTheDiskOfADirectoryToBeMadeIsMeasuredAndLeftClean(t *testing.T) {
 	dir := t.TempDir()
 	found := disk(filepath.Join(dir, "not", "there", "yet"))
-	if len(found) != 4 || found[2].Check != "sync" || !strings.Contains(found[2].What, "durable after") || !strings.Contains(found[3].What, "O_DIRECT") {
+	if len(found) != 4 || found[2].Check != "sync" || !strings.Contains(found[2].What, "syncing a small write") || !strings.Contains(found[3].What, "O_DIRECT") {
 		t.Errorf("got %+v", found)
 	}
 	left, err := os.ReadDir(dir)
@@ -69,7 +69,7 @@ func TestLimitsAreThoseOfTheProcess(t *testing.T) {
 	if _, err := hardLimit(limits, "Max wishes"); err == nil {
 		t.Error("a limit that is not there was read")
 	}
-	if f := openFiles(os.Getpid()); !strings.HasPrefix(f.What, "the daemon may open ") {
+	if f := openFiles(os.Getpid()); !strings.HasPrefix(f.What, "the limit for the daemon is ") {
 		t.Errorf("got %+v", f)
 	}
 }
@@ -89,8 +89,8 @@ func TestInstancesWithoutLimitsAreAWarning(t *testing.T) {
 		want Grade
 		say  string
 	}{
-		{limits(nil, nil, true), OK, "of its own"},
-		{limits(nil, manager, false), OK, "of its own"}, // the service starts it with the daemon
+		{limits(nil, nil, true), OK, "per-instance cgroups"},
+		{limits(nil, manager, false), OK, "per-instance cgroups"}, // the service starts it with the daemon
 		{limits(nil, manager, true), Warning, "systemctl start hive-guests"},
 		{limits(kernel, manager, false), Warning, "unified_cgroup_hierarchy"},
 	} {

@@ -13,7 +13,8 @@ func gpus(addresses []string, errs []error) (out []Finding) {
 			out = append(out, fine("GPU", "%s is bound to vfio-pci, and no other card is in its IOMMU group", addresses[i]))
 			continue
 		}
-		out = append(out, Finding{Check: "GPU", Grade: Warning, What: err.Error(), Costs: "No instance gets this device.", Do: gpuRemedy(err)})
+		out = append(out, Finding{Check: "GPU",
+			Grade: Warning, What: err.Error(), Costs: "This device cannot be assigned to instances.", Do: gpuRemedy(err)})
 	}
 	return out
 }
@@ -21,11 +22,12 @@ func gpus(addresses []string, errs []error) (out []Finding) {
 func gpuRemedy(err error) string {
 	switch {
 	case errors.Is(err, vfio.ErrNoIOMMU):
-		return "Turn on VT-d or AMD-Vi in the firmware. On Intel, boot with the kernel's parameter `intel_iommu=on`."
+		return "Enable VT-d or AMD-Vi in the firmware. On Intel, boot with the kernel parameter `intel_iommu=on`."
 	case errors.Is(err, vfio.ErrNotBound):
-		return "Bind it, such as by `driverctl set-override ADDRESS vfio-pci`, and start the daemon again."
+		return "Bind it, for example with `driverctl set-override ADDRESS vfio-pci`, and restart the daemon."
 	case errors.Is(err, vfio.ErrShared):
-		return "Name one function of each card. If the other device is another card, turn on ACS in the firmware, or use another slot."
+		return "Specify one function per card. If the other device is another card, enable ACS in the firmware, " +
+			"or use another slot."
 	}
 	return "Correct it with `hive config gpus=…`. `lspci -D` lists the addresses."
 }

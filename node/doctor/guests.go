@@ -15,31 +15,34 @@ import (
 )
 
 // noInstances is what a host costs that lacks a part for instances.
-const noInstances = "No instance can run here. S3 and all else work."
+const noInstances = "Instances cannot run on this host. Other services are not affected."
 
 // networks tries what VPCs need of the kernel.
 func networks() Finding {
 	if os.Geteuid() != 0 {
-		return unknown("kernel", errors.New("networks can be tried by root only"))
+		return unknown("kernel", errors.New("the networking check requires root"))
 	}
 	if err := dataplane.Possible(); err != nil {
 		return Finding{Check: "kernel", Grade: Warning, What: err.Error(), Costs: noInstances,
-			Do: "Use a distribution's usual kernel, and load the module that is named. In a container, give it the rights."}
+			Do: "Use a standard distribution kernel and load the missing module. In a container, grant the required privileges."}
 	}
-	return fine("kernel", "has what networks of instances need: namespaces, taps, VXLAN, nftables")
+	return fine("kernel", "supports instance networking: namespaces, TAP devices, VXLAN, nftables")
 }
 
 // limits judges whether each instance can have its share of this host. supported is the kernel's part and delegated the service manager's, which
 // need not be done before a daemon runs.
 func limits(supported, delegated error, daemon bool) Finding {
-	f := Finding{Check: "limits", Grade: Warning, Costs: "A busy instance can slow down the others and the daemon, or take all memory."}
+	f := Finding{Check: "limits",
+		Grade: Warning, Costs: "A busy instance can slow down the others and the daemon, or exhaust memory."}
 	switch {
 	case supported != nil:
-		f.What, f.Do = supported.Error(), "Boot with cgroup v2, the default of current distributions: the kernel's parameter `systemd.unified_cgroup_hierarchy=1`."
+		f.What, f.Do = supported.Error(), "Boot with cgroup v2, the default of current distributions: "+
+			"set the kernel parameter `systemd.unified_cgroup_hierarchy=1`."
 	case delegated != nil && daemon:
-		f.What, f.Do = delegated.Error(), "`systemctl start hive-guests`, which packages and `make install` bring. Instances get their limits at their next start."
+		f.What, f.Do = delegated.Error(), "Run `systemctl start hive-guests` (installed by the packages and "+
+			"`make install`). Limits apply when an instance next starts."
 	default:
-		return fine("limits", "each instance can have a cgroup of its own")
+		return fine("limits", "per-instance cgroups are available")
 	}
 	return f
 }
@@ -50,19 +53,24 @@ const testedQEMU = 7
 func emulation(ctx context.Context) []Finding {
 	binary, err := qemu.FindEmulator(qemu.HostArch())
 	if err != nil {
-		return []Finding{{Check: "QEMU", Grade: Warning, What: err.Error(), Costs: noInstances, Do: "Install it, or take the capability ec2 from the node."}}
+		return []Finding{{Check: "QEMU", Grade: Warning, What: err.Error(), Costs: noInstances,
+			Do: "Install it, or remove the ec2 capability from the node."}}
 	}
 	out := []Finding{version(ctx, binary)}
 	if _, err := qemu.FindFirmware(qemu.HostArch()); err != nil {
-		out = append(out, Finding{Check: "firmware", Grade: Warning, What: err.Error(), Costs: "Images that boot by UEFI do not start.", Do: "Install it."})
+		out = append(out, Finding{Check: "firmware", Grade: Warning, What: err.Error(), Costs: "UEFI images cannot boot.",
+			Do: "Install it."})
 	}
 	if _, err := exec.LookPath("qemu-img"); err != nil {
-		out = append(out, Finding{Check: "qemu-img", Grade: Warning, What: "qemu-img is not installed", Costs: "`hive image import` takes raw images only.", Do: "Install the package qemu-utils, or qemu-img."})
+		out = append(out, Finding{Check: "qemu-img", Grade: Warning, What: "qemu-img is not installed",
+			Costs: "`hive image import` supports raw images only.", Do: "Install the qemu-utils or qemu-img package."})
 	}
 	accel, why := qemu.Probe(ctx, binary)
 	if accel != qemu.KVM {
-		return append(out, Finding{Check: "KVM", Grade: Warning, What: why, Costs: "Instances are emulated, which is ten times slower or more.",
-			Do: "Turn on virtualisation in the firmware, or nested virtualisation if this is a virtual machine, and load the module kvm_intel or kvm_amd."})
+		return append(out, Finding{Check: "KVM",
+			Grade: Warning, What: why, Costs: "Instances are emulated, which is at least ten times slower.",
+			Do: "Enable virtualization in the firmware (nested virtualization on a virtual machine), " +
+				"and load the kvm_intel or kvm_amd module."})
 	}
 	return append(out, fine("KVM", "%s", why))
 }
@@ -70,28 +78,31 @@ func emulation(ctx context.Context) []Finding {
 // otherArchitecture judges whether an architecture can be emulated that the node's configuration permits. missing is the reason if it cannot.
 func otherArchitecture(arch string, missing error) Finding {
 	if missing != nil {
-		return Finding{Check: arch, Grade: Warning, What: missing.Error(), Costs: "Instances for " + arch + " do not run here, though `hive config` permits them.",
-			Do: "Install it, and start the daemon again."}
+		return Finding{Check: arch, Grade: Warning, What: missing.Error(),
+			Costs: "Instances for " + arch + " cannot run on this host, although `hive config` enables them.",
+			Do:    "Install it and restart the daemon."}
 	}
-	return fine(arch, "instances for it can be emulated")
+	return fine(arch, "emulation is available")
 }
 
 // tpm judges whether instances can have a TPM. missing is the reason if there is no swtpm.
 func tpm(binary string, missing error) Finding {
 	if missing != nil {
-		return Finding{Check: "TPM", Grade: Warning, What: missing.Error(), Costs: "Instances of images with a TPM do not run here.",
-			Do: "Install the package swtpm, and start the daemon again."}
+		return Finding{Check: "TPM",
+			Grade: Warning, What: missing.Error(), Costs: "Instances that require a TPM cannot run on this host.",
+			Do: "Install the swtpm package and restart the daemon."}
 	}
-	return fine("TPM", "instances can have one, by %s", binary)
+	return fine("TPM", "available (%s)", binary)
 }
 
 // secureBoot judges whether instances can have Secure Boot. missing is the reason if there is no firmware for it.
 func secureBoot(f qemu.Firmware, missing error) Finding {
 	if missing != nil {
-		return Finding{Check: "Secure Boot", Grade: Warning, What: missing.Error(), Costs: "Instances of images with UEFI variables do not run here.",
-			Do: "Install it, and start the daemon again."}
+		return Finding{Check: "Secure Boot",
+			Grade: Warning, What: missing.Error(), Costs: "Instances with UEFI variables cannot run on this host.",
+			Do: "Install it and restart the daemon."}
 	}
-	return fine("Secure Boot", "instances can have it, by %s", f.Code)
+	return fine("Secure Boot", "available (%s)", f.Code)
 }
 
 var versionNumber = regexp.MustCompile(`version (\d+)\.\d+(\.\d+)?`)
@@ -103,11 +114,12 @@ func version(ctx context.Context, binary string) Finding {
 	}
 	found := versionNumber.FindStringSubmatch(string(text))
 	if found == nil {
-		return unknown("QEMU", fmt.Errorf("%s tells no version", binary))
+		return unknown("QEMU", fmt.Errorf("%s did not report a version", binary))
 	}
 	f := fine("QEMU", "%s", strings.TrimPrefix(found[0], "version "))
 	if major, err := strconv.Atoi(found[1]); err != nil || major < testedQEMU {
-		f.Grade, f.Costs, f.Do = Warning, "Instances may not start: Hive is not tested with it.", fmt.Sprintf("Install version %d or later.", testedQEMU)
+		f.Grade, f.Costs, f.Do = Warning, "Instances may not start: Hive is not tested with this version.",
+			fmt.Sprintf("Install version %d or later.", testedQEMU)
 	}
 	return f
 }

@@ -19,11 +19,12 @@ func clock() Finding {
 		return unknown("clock", err)
 	}
 	if state == unix.TIME_ERROR || t.Status&unix.STA_UNSYNC != 0 {
-		return Finding{Check: "clock", Grade: Warning, What: "nothing keeps this machine's clock right, as far as the kernel knows",
-			Costs: "A node whose clock is 5 minutes off cannot join, and AWS clients are refused.",
-			Do:    "Install chrony or turn on systemd-timesyncd: `timedatectl set-ntp true`. A virtual machine may get the time of its host, which the kernel does not tell."}
+		return Finding{Check: "clock", Grade: Warning, What: "the kernel reports that the clock is not synchronized",
+			Costs: "With a clock skew of 5 minutes, a node cannot join and rejects AWS requests.",
+			Do: "Install chrony or enable systemd-timesyncd: `timedatectl set-ntp true`. " +
+				"A virtual machine may be synchronized by its host without the kernel reporting it."}
 	}
-	return fine("clock", "synchronised")
+	return fine("clock", "synchronized")
 }
 
 const (
@@ -39,12 +40,13 @@ func memory() Finding {
 		return unknown("memory", err)
 	}
 	total, free := kib["MemTotal"], kib["MemAvailable"]
-	f := fine("memory", "%s, of which %s are available", gib(total<<10), gib(free<<10))
+	f := fine("memory", "%s total, %s available", gib(total<<10), gib(free<<10))
 	switch {
 	case total < leastMemory:
-		f.Grade, f.Costs, f.Do = Problem, "The kernel would end the daemon under load.", "Give this machine at least 1 GiB."
+		f.Grade, f.Costs, f.Do = Problem, "The daemon may run out of memory under load.", "Provide at least 1 GiB of memory."
 	case total < littleMemory:
-		f.Grade, f.Costs, f.Do = Warning, "That is enough for objects, but not for instances.", "Give this machine more, or take the capability ec2 from its node."
+		f.Grade, f.Costs, f.Do = Warning, "This is enough for object storage, but not for instances.",
+			"Add memory, or remove the ec2 capability from the node."
 	}
 	return f
 }
@@ -70,7 +72,7 @@ const enoughFiles = 65536
 
 // openFiles looks at the limit of the daemon, or of this process if none runs.
 func openFiles(daemon int) Finding {
-	whose, path := "a daemon that is started here", "/proc/self/limits"
+	whose, path := "a daemon started from this shell", "/proc/self/limits"
 	if daemon != 0 {
 		whose, path = "the daemon", fmt.Sprintf("/proc/%d/limits", daemon)
 	}
@@ -78,9 +80,10 @@ func openFiles(daemon int) Finding {
 	if err != nil {
 		return unknown("open files", err)
 	}
-	f := fine("open files", "%s may open %s", whose, limit)
+	f := fine("open files", "the limit for %s is %s", whose, limit)
 	if n, err := strconv.Atoi(limit); err == nil && n < enoughFiles {
-		f.Grade, f.Costs, f.Do = Warning, "With many clients, connections are refused.", "Let systemd run the node, whose service allows more, or set `ulimit -n 65536` where it is started."
+		f.Grade, f.Costs, f.Do = Warning, "With many clients, connections are refused.",
+			"Run the node with systemd, whose unit raises the limit, or set `ulimit -n 65536` before starting it."
 	}
 	return f
 }

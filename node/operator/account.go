@@ -29,7 +29,7 @@ func (o *Operator) Account(ctx context.Context, text string) (admin.Account, err
 // account finds an account by id or name. It waits until the local state has every acknowledged write.
 func (o *Operator) account(ctx context.Context, text string) (fsm.Account, error) {
 	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
-		return fsm.Account{}, fmt.Errorf("the control group has no leader, so accounts cannot be told: %w", err)
+		return fsm.Account{}, fmt.Errorf("cannot look up accounts: the control group has no leader: %w", err)
 	}
 	var found []fsm.Account
 	err := o.cfg.Control.View(func(v *fsm.View) error {
@@ -48,9 +48,10 @@ func (o *Operator) account(ctx context.Context, text string) (fsm.Account, error
 	case err != nil:
 		return fsm.Account{}, err
 	case len(found) == 0:
-		return fsm.Account{}, fmt.Errorf("there is no account %q: see `hive account list`", text)
+		return fsm.Account{}, fmt.Errorf("account %q not found: see `hive account list`", text)
 	case len(found) > 1:
-		return fsm.Account{}, fmt.Errorf("%d accounts have the name %q: give the id; see `hive account list`", len(found), text)
+		return fsm.Account{}, fmt.Errorf("%d accounts are named %q: specify the account ID; see `hive account list`",
+			len(found), text)
 	}
 	return found[0], nil
 }
@@ -61,7 +62,7 @@ func (o *Operator) accountRow(id fsm.AccountID, all bool) (row admin.Account, er
 	err = o.cfg.Control.View(func(v *fsm.View) error {
 		a, ok := fsm.AccountOf(v, id)
 		if !ok {
-			return fmt.Errorf("account %s is gone", id)
+			return fmt.Errorf("account %s no longer exists", id)
 		}
 		row = admin.Account{ID: a.ID, Name: a.Name, Created: time.Unix(a.Created, 0).UTC(), State: "active"}
 		if a.Suspended {
@@ -111,7 +112,8 @@ const maxAccountName = 50
 // CreateAccount creates an account and the first access key of its root user.
 func (o *Operator) CreateAccount(ctx context.Context, req admin.NewAccount) (admin.RootKey, error) {
 	if req.Name = strings.TrimSpace(req.Name); req.Name == "" || len(req.Name) > maxAccountName || strings.ContainsFunc(req.Name, func(c rune) bool { return c < ' ' || c > '~' }) {
-		return admin.RootKey{}, fmt.Errorf("account name %q: give 1 to %d printable ASCII characters", req.Name, maxAccountName)
+		return admin.RootKey{}, fmt.Errorf("invalid account name %q: expected 1 to %d printable ASCII characters",
+			req.Name, maxAccountName)
 	}
 	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
 		return admin.RootKey{}, err
@@ -127,7 +129,7 @@ func (o *Operator) CreateAccount(ctx context.Context, req admin.NewAccount) (adm
 		return admin.RootKey{}, err
 	}
 	if taken {
-		return admin.RootKey{}, fmt.Errorf("there is an account named %q already: see `hive account list`", req.Name)
+		return admin.RootKey{}, fmt.Errorf("an account named %q already exists: see `hive account list`", req.Name)
 	}
 	made, err := iam.Bootstrap(iam.BootstrapOptions{AccountID: req.ID, Name: req.Name, Sealer: o.cfg.Sealer, Now: o.cfg.Clock(), Rand: o.cfg.Rand})
 	if err != nil {
@@ -142,7 +144,7 @@ func (o *Operator) CreateAccount(ctx context.Context, req admin.NewAccount) (adm
 		return nil
 	})
 	if errors.Is(err, fsm.ErrExists) {
-		return admin.RootKey{}, fmt.Errorf("account %s exists already: see `hive account list`", made.AccountID)
+		return admin.RootKey{}, fmt.Errorf("account %s already exists: see `hive account list`", made.AccountID)
 	}
 	if err != nil {
 		return admin.RootKey{}, err
@@ -165,11 +167,12 @@ func (o *Operator) CreateRootKey(ctx context.Context, account string) (admin.Roo
 	}
 	create, ok := made.Commands[0].(*fsm.CreateAccount)
 	if !ok {
-		return admin.RootKey{}, fmt.Errorf("bootstrap has made a %T", made.Commands[0])
+		return admin.RootKey{}, fmt.Errorf("unexpected bootstrap command %T", made.Commands[0])
 	}
 	err = o.operated(ctx, a.ID, "CreateRootAccessKey", map[string]any{"accessKeyId": made.AccessKeyID}, &fsm.CreateAccessKey{Key: create.RootKeys[0]})
 	if errors.Is(err, fsm.ErrLimit) {
-		return admin.RootKey{}, fmt.Errorf("the root user of %s has %d access keys, which is all it can have: delete one with `aws iam delete-access-key`", a.ID, fsm.MaxAccessKeysPerOwner)
+		return admin.RootKey{}, fmt.Errorf("the root user of %s has reached the limit of %d access keys: "+
+			"delete one with `aws iam delete-access-key`", a.ID, fsm.MaxAccessKeysPerOwner)
 	}
 	if err != nil {
 		return admin.RootKey{}, err
@@ -209,7 +212,8 @@ func (o *Operator) ChangeAccount(ctx context.Context, account string, req admin.
 	for name, limit := range req.Quotas {
 		err := o.operated(ctx, a.ID, "SetQuota", map[string]any{"quota": name, "limit": limit}, &fsm.SetQuota{Account: a.ID, Name: name, Limit: limit})
 		if errors.Is(err, fsm.ErrInvalid) {
-			return admin.Account{}, fmt.Errorf("quota %s=%d: give a name that `hive account quota %s` lists and a number, or -1 for the default", name, limit, a.ID)
+			return admin.Account{}, fmt.Errorf("invalid quota %s=%d: "+
+				"expected a name from `hive account quota %s` and a number, or -1 for the default", name, limit, a.ID)
 		}
 		if err != nil {
 			return admin.Account{}, err

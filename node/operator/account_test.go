@@ -25,7 +25,7 @@ func TestAnAccountIsFoundByNameAndById(t *testing.T) {
 	if all, err := r.Accounts(t.Context()); err != nil || len(all) != 2 {
 		t.Errorf("%+v, %v", all, err)
 	}
-	for name, want := range map[string]string{"": "give 1 to 50", "shop": "already", "caf\u00e9": "printable ASCII", strings.Repeat("x", 51): "give 1 to 50"} {
+	for name, want := range map[string]string{"": "expected 1 to 50", "shop": "already", "caf\u00e9": "printable ASCII", strings.Repeat("x", 51): "expected 1 to 50"} {
 		if _, err := r.CreateAccount(t.Context(), admin.NewAccount{Name: name}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("an account named %q: %v", name, err)
 		}
@@ -40,7 +40,7 @@ func TestEveryChangeOfAnAccountIsOnItsTrailWithTheOperator(t *testing.T) {
 	if _, err := r.CreateRootKey(t.Context(), "shop"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.CreateRootKey(t.Context(), "shop"); err == nil || !strings.Contains(err.Error(), "has 2 access keys") {
+	if _, err := r.CreateRootKey(t.Context(), "shop"); err == nil || !strings.Contains(err.Error(), "limit of 2 access keys") {
 		t.Errorf("a third key: %v", err)
 	}
 	for range 2 { // the first one makes the account's first key

@@ -79,7 +79,7 @@ func (o *Operator) claimPlace(
 ) (fsm.BackupPlace, error) {
 	if named == nil {
 		if takeOver {
-			return plan.To, errors.New("--take-over needs the place: give it with --to")
+			return plan.To, errors.New("--take-over requires a location: specify it with --to")
 		}
 		return plan.To, planned(plan)
 	}
@@ -127,7 +127,8 @@ func toldPlan(p fsm.BackupPlan) admin.BackupPlan {
 func (o *Operator) ScheduleBackups(ctx context.Context, in admin.BackupSchedule) (admin.BackupPlan, error) {
 	every := time.Duration(in.Every) * time.Second
 	if every != 0 && every < minEvery || in.Keep < 0 {
-		return admin.BackupPlan{}, fmt.Errorf("a backup every %s of which %d are kept: give at least %s, and a number that is not negative", every, in.Keep, minEvery)
+		return admin.BackupPlan{}, fmt.Errorf("invalid schedule (every %s, keep %d): "+
+			"the interval must be at least %s and the count must not be negative", every, in.Keep, minEvery)
 	}
 	plan, err := o.currentPlan(ctx)
 	if err != nil {
@@ -162,9 +163,9 @@ func (o *Operator) ScheduleBackups(ctx context.Context, in admin.BackupSchedule)
 func planned(p fsm.BackupPlan) error {
 	switch {
 	case p.Recipient == "":
-		return errors.New("there is no key yet for which backups are encrypted: make one with `hive backup key`")
+		return errors.New("no backup encryption key is configured: create one with `hive backup key`")
 	case p.To.Directory == "" && p.To.Bucket == "":
-		return errors.New("there is no place for backups yet: give one with --to")
+		return errors.New("no backup location is configured: specify one with --to")
 	}
 	return nil
 }
@@ -182,7 +183,7 @@ func (o *Operator) backupPlace(in admin.BackupPlace) (out fsm.BackupPlace, err e
 		return out, fmt.Errorf("the endpoint %q must be a URL such as https://s3.eu-west-1.amazonaws.com", in.Endpoint)
 	}
 	if in.Bucket == "" || in.AccessKey == "" || in.SecretKey == "" {
-		return out, errors.New("a place in S3 needs a bucket, an access key and its secret")
+		return out, errors.New("an S3 location requires a bucket, an access key ID and a secret access key")
 	}
 	out = fsm.BackupPlace{
 		Endpoint: strings.TrimSuffix(in.Endpoint, "/"), Bucket: in.Bucket, Region: in.Region, AccessKey: in.AccessKey, CA: in.CA,

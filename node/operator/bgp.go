@@ -59,13 +59,14 @@ func (o *Operator) AddBGPPeer(ctx context.Context, in admin.BGPPeer) (admin.BGPP
 	a, err := netip.ParseAddr(in.Address)
 	switch {
 	case err != nil || a.Zone() != "" || a.Is4In6() || !a.IsGlobalUnicast():
-		return in, fmt.Errorf("%q is not the address of a router: give one such as 192.168.1.1 or 2001:db8::1", in.Address)
+		return in, fmt.Errorf("invalid router address %q: expected an IP address such as 192.168.1.1 or 2001:db8::1",
+			in.Address)
 	case !isASN(in.ASN):
-		return in, errors.New("give the router's ASN, such as 65001")
+		return in, errors.New("a valid router ASN is required, such as 65001")
 	case in.OwnASN != 0 && !isASN(in.OwnASN):
-		return in, fmt.Errorf("%d is no ASN that nodes can have", in.OwnASN)
+		return in, fmt.Errorf("invalid local ASN %d", in.OwnASN)
 	case len(in.Password) > maxBGPPassword:
-		return in, fmt.Errorf("the password has more than %d bytes", maxBGPPassword)
+		return in, fmt.Errorf("the password is longer than %d bytes", maxBGPPassword)
 	}
 	made := fsm.BGPPeer{Address: a.String(), ASN: in.ASN, Own: cmp.Or(in.OwnASN, ownASN), Zone: in.Zone}
 	if in.Password != "" {
@@ -76,10 +77,10 @@ func (o *Operator) AddBGPPeer(ctx context.Context, in admin.BGPPeer) (admin.BGPP
 	told := map[string]any{"address": made.Address, "asn": made.ASN, "ownAsn": made.Own, "zone": made.Zone} // without the password
 	return toldPeer(made), o.decided(ctx, "AddBGPPeer", told, func(d *fsm.Draft) error {
 		if _, has := fsm.BGPPeers.Read(d, made.Address); has {
-			return fmt.Errorf("there is a peer %s: remove it first to change it", made.Address)
+			return fmt.Errorf("peer %s already exists: to change it, remove it first", made.Address)
 		}
 		if zones := fsm.Zones(d.View()); in.Zone != "" && !slices.Contains(zones, in.Zone) {
-			return fmt.Errorf("no node is in the zone %q: give one of %s", in.Zone, strings.Join(zones, ", "))
+			return fmt.Errorf("zone %q has no nodes: expected one of %s", in.Zone, strings.Join(zones, ", "))
 		}
 		fsm.BGPPeers.Save(d, made.Address, made)
 		return nil
@@ -96,7 +97,7 @@ func (o *Operator) RemoveBGPPeer(ctx context.Context, address string) error {
 	}
 	return o.decided(ctx, "RemoveBGPPeer", map[string]any{"address": address}, func(d *fsm.Draft) error {
 		if _, ok := fsm.BGPPeers.Read(d, address); !ok {
-			return fmt.Errorf("there is no peer %s: see `hive network bgp list`", address)
+			return fmt.Errorf("peer %s not found: see `hive network bgp list`", address)
 		}
 		fsm.BGPPeers.Remove(d, address)
 		return nil

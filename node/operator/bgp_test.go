@@ -19,10 +19,10 @@ func TestRoutersThatNodesAnnounceAddressesTo(t *testing.T) {
 		in   admin.BGPPeer
 		want string
 	}{
-		{admin.BGPPeer{Address: "192.0.2.1", ASN: 65001}, "there is a peer 192.0.2.1"}, {admin.BGPPeer{Address: "router", ASN: 65001}, "is not the address of a router"},
-		{admin.BGPPeer{Address: "fe80::1", ASN: 65001}, "is not the address of a router"}, {admin.BGPPeer{Address: "192.0.2.2"}, "give the router's ASN"},
-		{admin.BGPPeer{Address: "192.0.2.2", ASN: 65001, OwnASN: 23456}, "no ASN that nodes can have"}, {admin.BGPPeer{Address: "192.0.2.2", ASN: 65001, Zone: "nowhere"}, "no node is in the zone"},
-		{admin.BGPPeer{Address: "192.0.2.2", ASN: 65001, Password: strings.Repeat("x", 81)}, "more than 80 bytes"},
+		{admin.BGPPeer{Address: "192.0.2.1", ASN: 65001}, "peer 192.0.2.1 already exists"}, {admin.BGPPeer{Address: "router", ASN: 65001}, "invalid router address"},
+		{admin.BGPPeer{Address: "fe80::1", ASN: 65001}, "invalid router address"}, {admin.BGPPeer{Address: "192.0.2.2"}, "router ASN is required"},
+		{admin.BGPPeer{Address: "192.0.2.2", ASN: 65001, OwnASN: 23456}, "invalid local ASN"}, {admin.BGPPeer{Address: "192.0.2.2", ASN: 65001, Zone: "nowhere"}, "has no nodes"},
+		{admin.BGPPeer{Address: "192.0.2.2", ASN: 65001, Password: strings.Repeat("x", 81)}, "longer than 80 bytes"},
 	} {
 		if _, err := r.AddBGPPeer(t.Context(), x.in); err == nil || !strings.Contains(err.Error(), x.want) {
 			t.Errorf("%+v: %v", x.in, err)
@@ -42,7 +42,7 @@ func TestRoutersThatNodesAnnounceAddressesTo(t *testing.T) {
 	if err := r.RemoveBGPPeer(t.Context(), "192.0.2.1"); err != nil {
 		t.Error(err)
 	}
-	if err := r.RemoveBGPPeer(t.Context(), "192.0.2.1"); err == nil || !strings.Contains(err.Error(), "there is no peer") {
+	if err := r.RemoveBGPPeer(t.Context(), "192.0.2.1"); err == nil || !strings.Contains(err.Error(), "not found") {
 		t.Errorf("again: %v", err)
 	}
 }

@@ -52,7 +52,7 @@ func (o *Operator) Forecast(ctx context.Context, ch admin.Change) (admin.Effect,
 		}
 	}
 	if ch.Action == admin.Promote && !o.cfg.Nodes.Alive(ch.Node) {
-		effect.Refused = fmt.Sprintf("%s does not answer: a voter that is not there only costs quorum; start it first", ch.Node)
+		effect.Refused = fmt.Sprintf("%s is unreachable, and promoting it would endanger quorum: start it first", ch.Node)
 	}
 	if ch.Action == admin.RemoveNode {
 		if err = o.forecastRemoval(&effect, ch.Node, ch.Force); err == nil {
@@ -79,17 +79,18 @@ func (o *Operator) forecastTransfer(ch admin.Change) (admin.Effect, error) {
 	for _, g := range groups {
 		leader, _ := g.Leader()
 		if leader != "" && leader == ch.Node {
-			effect.Lines = append(effect.Lines, fmt.Sprintf("%s: %s leads already", g.ID(), leader))
+			effect.Lines = append(effect.Lines, fmt.Sprintf("%s: %s is already the leader", g.ID(), leader))
 			continue
 		}
 		to := "the most up-to-date follower"
 		if ch.Node != "" {
 			to = string(ch.Node)
 			if !o.cfg.Nodes.Alive(ch.Node) {
-				effect.Refused = fmt.Sprintf("%s does not answer", ch.Node)
+				effect.Refused = fmt.Sprintf("%s is unreachable", ch.Node)
 			}
 		}
-		effect.Lines = append(effect.Lines, fmt.Sprintf("%s: leadership goes from %s to %s; the voters stay as they are", g.ID(), leader, to))
+		effect.Lines = append(effect.Lines,
+			fmt.Sprintf("%s: leadership moves from %s to %s; the voters are unchanged", g.ID(), leader, to))
 	}
 	return effect, nil
 }
@@ -100,7 +101,7 @@ func (o *Operator) chosen(id fsm.GroupID) ([]Group, error) {
 	}
 	i := slices.IndexFunc(o.cfg.Groups, func(g Group) bool { return g.ID() == id })
 	if i < 0 {
-		return nil, fmt.Errorf("there is no group %q: see `hive raft list-peers`", id)
+		return nil, fmt.Errorf("group %q not found: see `hive raft list-peers`", id)
 	}
 	return o.cfg.Groups[i : i+1], nil
 }
@@ -112,15 +113,20 @@ func (o *Operator) forecastRemoval(effect *admin.Effect, node fsm.NodeID, force 
 	if err != nil || held.Partitions == 0 {
 		return err
 	}
-	effect.Lines = append(effect.Lines, fmt.Sprintf("blobs: %s has a place in %d of %d partitions; their blobs have one shard less until another node has taken its places", node, held.Partitions, held.Of))
+	effect.Lines = append(effect.Lines, fmt.Sprintf("blobs: %s has a shard slot in %d of %d partitions; "+
+		"their blobs are degraded until another node takes over the slots", node, held.Partitions, held.Of))
 	refusal := ""
 	switch {
 	case held.Needed > 0 && o.cfg.Nodes.Alive(node):
-		refusal = fmt.Sprintf("%s has shards without which the objects of %d partitions are lost: join another node, and wait until `hive status` has no vacant places", node, held.Needed)
+		refusal = fmt.Sprintf("removing %s would lose the objects of %d partitions: join another node, "+
+			"and wait until `hive status` shows no vacant shard slots", node, held.Needed)
 	case !force:
-		refusal = fmt.Sprintf("%s keeps shards of %d partitions: bring it back, or repeat with --force to do without its shards", node, held.Partitions)
+		refusal = fmt.Sprintf("%s stores shards of %d partitions: bring it back, or use --force to discard its shards",
+			node, held.Partitions)
 	case held.Needed > 0:
-		effect.Lines = append(effect.Lines, fmt.Sprintf("blobs: in %d partitions too few shards are left: their objects are lost unless %s comes back", held.Needed, node))
+		effect.Lines = append(effect.Lines,
+			fmt.Sprintf("blobs: %d partitions have too few shards left: their objects are lost unless %s comes back",
+				held.Needed, node))
 	}
 	if effect.Refused == "" {
 		effect.Refused = refusal
@@ -171,7 +177,7 @@ func (o *Operator) carryOut(ctx context.Context, ch admin.Change, say func(strin
 		if err := o.cfg.Registry.Remove(ctx, ch.Node); err != nil {
 			return err
 		}
-		say(string(ch.Node) + " is not a member any more")
+		say(string(ch.Node) + " is no longer a member")
 		return nil
 	}
 }
@@ -186,13 +192,13 @@ func (o *Operator) setSuffrage(ctx context.Context, node fsm.NodeID, suffrage, w
 	if err != nil {
 		return err
 	}
-	say("recorded under a new epoch of the settings")
+	say("recorded in a new settings epoch")
 	for _, g := range o.cfg.Groups {
 		if err := waitSuffrage(ctx, g, node, want); err != nil {
 			return err
 		}
 		if want == "" {
-			say(fmt.Sprintf("%s: %s is out of the group", g.ID(), node))
+			say(fmt.Sprintf("%s: %s was removed from the group", g.ID(), node))
 		} else {
 			say(fmt.Sprintf("%s: %s is a %s", g.ID(), node, strings.ToLower(want)))
 		}
@@ -218,7 +224,8 @@ func waitSuffrage(ctx context.Context, g Group, node fsm.NodeID, want string) er
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("%s: %s is not a %s yet; the cluster goes on trying: see `hive raft list-peers`", g.ID(), node, strings.ToLower(want))
+			return fmt.Errorf("%s: %s is not a %s yet; the cluster keeps retrying: see `hive raft list-peers`",
+				g.ID(), node, strings.ToLower(want))
 		}
 	}
 }
@@ -230,7 +237,7 @@ func (o *Operator) transfer(ctx context.Context, ch admin.Change, say func(strin
 	}
 	for _, g := range groups {
 		if leader, _ := g.Leader(); ch.Node != "" && leader == ch.Node {
-			say(fmt.Sprintf("%s: %s leads already", g.ID(), leader))
+			say(fmt.Sprintf("%s: %s is already the leader", g.ID(), leader))
 			continue
 		}
 		if err := g.TransferLeadership(ctx, ch.Node); err != nil {
@@ -240,7 +247,7 @@ func (o *Operator) transfer(ctx context.Context, ch admin.Change, say func(strin
 		if err != nil {
 			return err
 		}
-		say(fmt.Sprintf("%s: %s leads", g.ID(), leader))
+		say(fmt.Sprintf("%s: %s is the leader", g.ID(), leader))
 	}
 	return nil
 }
@@ -255,7 +262,7 @@ func waitLeader(ctx context.Context, g Group, want fsm.NodeID) (fsm.NodeID, erro
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return "", fmt.Errorf("%s: the new leader is not seen yet: see `hive raft list-peers`", g.ID())
+			return "", fmt.Errorf("%s: no new leader yet: see `hive raft list-peers`", g.ID())
 		}
 	}
 }

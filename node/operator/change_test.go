@@ -22,14 +22,14 @@ func TestAChangeOfMembershipIsForecastAndRefused(t *testing.T) {
 	}{
 		"two of three go on":        {ch: admin.Change{Action: admin.Demote, Node: "c"}, line: "3 voters (3 alive, quorum 2) -> 2 voters"},
 		"quorum would be lost":      {ch: admin.Change{Action: admin.Demote, Node: "n-c"}, dead: "n-b", want: "would lose its quorum"},
-		"a dead voter":              {ch: admin.Change{Action: admin.Promote, Node: "c"}, dead: "n-c", want: "n-c does not answer"},
+		"a dead voter":              {ch: admin.Change{Action: admin.Promote, Node: "c"}, dead: "n-c", want: "n-c is unreachable"},
 		"unknown node":              {ch: admin.Change{Action: admin.Demote, Node: "z"}, wrong: "n-z is not a member"},
 		"unknown change":            {ch: admin.Change{Action: "bless", Node: "c"}, wrong: `unknown change "bless"`},
-		"unknown group":             {ch: admin.Change{Action: admin.TransferLeadership, Group: "index-9"}, wrong: `no group "index-9"`},
-		"leadership to a dead node": {ch: admin.Change{Action: admin.TransferLeadership, Node: "c"}, dead: "n-c", want: "n-c does not answer"},
+		"unknown group":             {ch: admin.Change{Action: admin.TransferLeadership, Group: "index-9"}, wrong: `group "index-9" not found`},
+		"leadership to a dead node": {ch: admin.Change{Action: admin.TransferLeadership, Node: "c"}, dead: "n-c", want: "n-c is unreachable"},
 		"shards are elsewhere too":  {ch: admin.Change{Action: admin.RemoveNode, Node: "c"}, held: operator.Holdings{Partitions: 5, Of: 16}, line: "5 of 16 partitions", want: "--force"},
 		"by force":                  {ch: admin.Change{Action: admin.RemoveNode, Node: "c", Force: true}, held: operator.Holdings{Partitions: 5, Of: 16}},
-		"the only shards, by force": {ch: admin.Change{Action: admin.RemoveNode, Node: "c", Force: true}, held: operator.Holdings{Partitions: 5, Needed: 2, Of: 16}, want: "objects of 2 partitions are lost"},
+		"the only shards, by force": {ch: admin.Change{Action: admin.RemoveNode, Node: "c", Force: true}, held: operator.Holdings{Partitions: 5, Needed: 2, Of: 16}, want: "lose the objects of 2 partitions"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := operatortest.New(t)
@@ -69,16 +69,16 @@ func TestAChangeOfMembershipIsCarriedOutStepByStep(t *testing.T) {
 		}
 		return steps
 	}
-	const recorded = "recorded under a new epoch of the settings"
+	const recorded = "recorded in a new settings epoch"
 	if got, want := change(admin.Change{Action: admin.Demote, Node: "c"}),
 		[]string{recorded, "control: n-c is a nonvoter", "index-0: n-c is a nonvoter", "done"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if got, want := change(admin.Change{Action: admin.TransferLeadership, Node: "b", Group: "index-0"}), []string{"index-0: n-b leads", "done"}; !slices.Equal(got, want) {
+	if got, want := change(admin.Change{Action: admin.TransferLeadership, Node: "b", Group: "index-0"}), []string{"index-0: n-b is the leader", "done"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if got, want := change(admin.Change{Action: admin.RemoveNode, Node: "c"}),
-		[]string{recorded, "control: n-c is out of the group", "index-0: n-c is out of the group", "n-c is not a member any more", "done"}; !slices.Equal(got, want) {
+		[]string{recorded, "control: n-c was removed from the group", "index-0: n-c was removed from the group", "n-c is no longer a member", "done"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if got, want := r.Changes(t, operatortest.First), []string{"DemoteNode", "TransferLeadership", "RemoveNode"}; !slices.Equal(got, want) {

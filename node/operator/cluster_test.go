@@ -30,7 +30,7 @@ func TestAJoinTokenIsShownOnceAndCanBeRevoked(t *testing.T) {
 	if i := slices.IndexFunc(all, func(x admin.Token) bool { return x.ID == made.Info.ID }); err != nil || i < 0 || all[i].State != "revoked" {
 		t.Errorf("%+v, %v", all, err)
 	}
-	if err := r.RevokeToken(t.Context(), "nope"); err == nil || !strings.Contains(err.Error(), `no token "nope"`) {
+	if err := r.RevokeToken(t.Context(), "nope"); err == nil || !strings.Contains(err.Error(), `token "nope" not found`) {
 		t.Errorf("got %v", err)
 	}
 	if got, want := r.Changes(t, operatortest.First), []string{"CreateJoinToken", "RevokeJoinToken"}; !slices.Equal(got, want) {
@@ -60,7 +60,7 @@ func TestSettingsAreChangedAllOrNoneAndShownWithoutSecrets(t *testing.T) {
 func TestOpenVSwitchIsRefusedWhileANodeDoesNotHaveIt(t *testing.T) {
 	r := operatortest.New(t)
 	change := []admin.Setting{{Key: "network.driver", Value: "openvswitch"}}
-	if _, err := r.ChangeSettings(t.Context(), change); !errors.Is(err, cluster.ErrBadInput) || !strings.Contains(err.Error(), "on n-a; install the package openvswitch-switch") {
+	if _, err := r.ChangeSettings(t.Context(), change); !errors.Is(err, cluster.ErrBadInput) || !strings.Contains(err.Error(), "on n-a; install the openvswitch-switch package") {
 		t.Errorf("without it: %v", err)
 	}
 	r.Nodes.Switched = map[fsm.NodeID]bool{"n-a": true}
@@ -98,14 +98,14 @@ func TestTheAuditTrailIsFollowedUntilTheReaderGoes(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	if err := r.Audit(t.Context(), operator.AuditQuery{Account: "nobody"}, nil); err == nil || !strings.Contains(err.Error(), `no account "nobody"`) {
+	if err := r.Audit(t.Context(), operator.AuditQuery{Account: "nobody"}, nil); err == nil || !strings.Contains(err.Error(), `account "nobody" not found`) {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestOnlyARunningInstanceIsConnectedTo(t *testing.T) {
 	r := operatortest.New(t)
-	if _, err := r.Connect(t.Context(), "i-1", 22); err == nil || !strings.Contains(err.Error(), `no instance "i-1"`) {
+	if _, err := r.Connect(t.Context(), "i-1", 22); err == nil || !strings.Contains(err.Error(), `instance "i-1" not found`) {
 		t.Errorf("got %v", err)
 	}
 	const id = "i-00000000000000001"

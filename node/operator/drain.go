@@ -97,9 +97,10 @@ func keptOn(v *fsm.View, out *admin.Drain) {
 func (o *Operator) unavailable(v *fsm.View, node fsm.Member) string {
 	switch {
 	case !o.cfg.Nodes.Alive(node.ID):
-		return fmt.Sprintf("%s does not answer: start it first, or use `hive node remove %s` if it is lost for good", node.ID, node.ID)
+		return fmt.Sprintf("%s is unreachable: start it first, or use `hive node remove %s` if it is permanently lost",
+			node.ID, node.ID)
 	case !o.others(v, node.ID, ""):
-		return "no other node is alive that could take over: join another node first"
+		return "no other live node can take over: join another node first"
 	}
 	return ""
 }
@@ -118,7 +119,7 @@ func (o *Operator) others(v *fsm.View, than fsm.NodeID, capability string) bool 
 func (o *Operator) undrainable(v *fsm.View, node fsm.Member) string {
 	switch {
 	case slices.Contains(node.Caps, cluster.CapEBS) && !o.others(v, node.ID, cluster.CapEBS):
-		return "no other living node keeps the logs of volumes: join another node with the capability ebs first"
+		return "no other live node can host volume logs: join another node with the ebs capability first"
 	case slices.Contains(node.Caps, cluster.CapS3):
 		if _, err := o.emptied(v, append(emptiedBefore(v), node.ID)); err != nil {
 			return err.Error()
@@ -172,7 +173,7 @@ func (o *Operator) Cordon(ctx context.Context, ch admin.CordonChange) (out admin
 		return nil
 	})
 	if err == nil && m.GivesInstances() {
-		err = fmt.Errorf("%s is being drained: `hive node undrain %s` ends that", out.Node, out.Node)
+		err = fmt.Errorf("%s is being drained: cancel the drain with `hive node undrain %s`", out.Node, out.Node)
 	}
 	if err != nil {
 		return out, err
@@ -248,23 +249,28 @@ func (o *Operator) forecastVolumes(effect *admin.Effect, node fsm.NodeID, force 
 	}
 	add := func(format string, args ...any) { effect.Lines = append(effect.Lines, fmt.Sprintf(format, args...)) }
 	if n := len(kept.Instances); n > 0 {
-		add("instances: %d on %s start anew on other nodes; `hive node drain %s --instances-only` moves them while they run", n, node, node)
+		add("instances: %d on %s will restart on other nodes; "+
+			"`hive node drain %s --instances-only` live-migrates them instead", n, node, node)
 		if !o.cfg.Nodes.Alive(node) {
-			add("power the host of %s off first: its instances without auto-recovery are never fenced", node)
+			add("power off the host of %s first: its instances without auto-recovery are never fenced", node)
 		}
 	}
 	if kept.LogCopies > 0 {
-		add("volumes: %s has a copy of the logs of %d; other nodes get new ones", node, kept.LogCopies)
+		add("volumes: the log replicas on %s (%d) will be rebuilt on other nodes", node, kept.LogCopies)
 	}
 	switch {
 	case held.Giving > 0 && o.cfg.Nodes.Alive(node) && !force:
-		effect.Refused = cmp.Or(effect.Refused, fmt.Sprintf("other nodes are still copying %d places from %s: wait until `hive node drain %s` ends, or repeat with --force", held.Giving, node, node))
+		effect.Refused = cmp.Or(effect.Refused,
+			fmt.Sprintf("other nodes are still copying %d shard slots from %s: wait until `hive node drain %s` completes, "+
+				"or use --force", held.Giving, node, node))
 	case needed > 0 && o.cfg.Nodes.Alive(node):
-		effect.Refused = cmp.Or(effect.Refused, fmt.Sprintf("%d volumes cannot do without their logs on %s: use `hive node drain %s` first", needed, node, node))
+		effect.Refused = cmp.Or(effect.Refused,
+			fmt.Sprintf("%d volumes depend on their log replicas on %s: use `hive node drain %s` first", needed, node, node))
 	case needed > 0 && !force:
-		effect.Refused = cmp.Or(effect.Refused, fmt.Sprintf("%d volumes cannot be opened without their logs on %s: bring it or their other nodes back, or repeat with --force to give them up", needed, node))
+		effect.Refused = cmp.Or(effect.Refused, fmt.Sprintf("%d volumes cannot be opened without their log replicas on "+
+			"%s: bring it or their other nodes back, or use --force to abandon them", needed, node))
 	case drained && held.Partitions+kept.LogCopies+len(kept.Instances) == 0 && effect.Refused == "":
-		add("%s is drained: nothing is lost", node)
+		add("%s is drained: no data will be lost", node)
 	}
 	return nil
 }

@@ -30,12 +30,13 @@ var publicName = regexp.MustCompile(`^/aws/service(/[A-Za-z0-9_.\-]+)+$`)
 // SetImageAlias has a public parameter lead to an image of the cluster.
 func (o *Operator) SetImageAlias(ctx context.Context, in admin.ImageAlias) (admin.ImageAlias, error) {
 	if !publicName.MatchString(in.Name) {
-		return in, fmt.Errorf("%q is not the name of a public parameter: it begins with /aws/service/, such as /aws/service/debian/release/13/latest/amd64", in.Name)
+		return in, fmt.Errorf("invalid public parameter name %q: it must start with /aws/service/, "+
+			"such as /aws/service/debian/release/13/latest/amd64", in.Name)
 	}
 	return in, o.decided(ctx, "SetImageAlias", map[string]any{"name": in.Name, "imageId": in.Image}, func(d *fsm.Draft) error {
 		image, ok := fsm.Images.Get(d.View(), fsm.ImageID(in.Image))
 		if !ok {
-			return fmt.Errorf("there is no image %s: see `hive image list`", in.Image)
+			return fmt.Errorf("image %s not found: see `hive image list`", in.Image)
 		}
 		in.Public = image.Public
 		x, _ := fsm.ImageAliases.Read(d, in.Name)
@@ -48,7 +49,7 @@ func (o *Operator) SetImageAlias(ctx context.Context, in admin.ImageAlias) (admi
 func (o *Operator) RemoveImageAlias(ctx context.Context, name string) error {
 	return o.decided(ctx, "RemoveImageAlias", map[string]any{"name": name}, func(d *fsm.Draft) error {
 		if _, ok := fsm.ImageAliases.Read(d, name); !ok {
-			return fmt.Errorf("there is no public name %s: see `hive image alias list`", name)
+			return fmt.Errorf("image alias %s not found: see `hive image alias list`", name)
 		}
 		fsm.ImageAliases.Remove(d, name)
 		return nil

@@ -12,10 +12,10 @@ import (
 func TestPublicNamesOfImages(t *testing.T) {
 	r, ctx := operatortest.New(t), t.Context()
 	const name = "/aws/service/debian/release/13/latest/amd64"
-	if _, err := r.SetImageAlias(ctx, admin.ImageAlias{Name: name, Image: "ami-9"}); err == nil || !strings.Contains(err.Error(), "there is no image ami-9") {
+	if _, err := r.SetImageAlias(ctx, admin.ImageAlias{Name: name, Image: "ami-9"}); err == nil || !strings.Contains(err.Error(), "image ami-9 not found") {
 		t.Errorf("an image that is not there: %v", err)
 	}
-	if _, err := r.SetImageAlias(ctx, admin.ImageAlias{Name: "/debian", Image: "ami-9"}); err == nil || !strings.Contains(err.Error(), "begins with /aws/service/") {
+	if _, err := r.SetImageAlias(ctx, admin.ImageAlias{Name: "/debian", Image: "ami-9"}); err == nil || !strings.Contains(err.Error(), "start with /aws/service/") {
 		t.Errorf("a name that an account could have: %v", err)
 	}
 	if err := r.Control.Propose(ctx, &fsm.RegisterImage{Image: fsm.Image{ID: "ami-9", Account: operatortest.First, Name: "debian", Public: true}}); err != nil {
@@ -33,7 +33,7 @@ func TestPublicNamesOfImages(t *testing.T) {
 	if err := r.RemoveImageAlias(ctx, name); err != nil {
 		t.Error(err)
 	}
-	if err := r.RemoveImageAlias(ctx, name); err == nil || !strings.Contains(err.Error(), "there is no public name") {
+	if err := r.RemoveImageAlias(ctx, name); err == nil || !strings.Contains(err.Error(), "not found") {
 		t.Errorf("again: %v", err)
 	}
 }

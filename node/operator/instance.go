@@ -43,7 +43,7 @@ func (o *Operator) InstanceWhy(ctx context.Context, id fsm.InstanceID) (fsm.Fits
 	}
 	out, err := compute.Why(ctx, id)
 	if errors.Is(err, fsm.ErrNotFound) {
-		err = fmt.Errorf("there is no instance %q: see `hive instance list`", id)
+		err = fmt.Errorf("instance %q not found: see `hive instance list`", id)
 	}
 	return out, err
 }
@@ -60,7 +60,7 @@ func (o *Operator) MoveInstance(ctx context.Context, id fsm.InstanceID, node fsm
 	}
 	i, to, err := compute.MoveTarget(ctx, id, node)
 	if errors.Is(err, fsm.ErrNotFound) {
-		err = fmt.Errorf("there is no instance %q: see `hive instance list`", id)
+		err = fmt.Errorf("instance %q not found: see `hive instance list`", id)
 	}
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (o *Operator) MoveInstance(ctx context.Context, id fsm.InstanceID, node fsm
 	began := o.cfg.Clock()
 	err = o.operate(ctx, i.Account, "MoveInstance", parameters, func(ctx context.Context) (err error) {
 		moved.Pause, err = o.cfg.Move(ctx, i, to, func(percent int) {
-			say(admin.Progress{Step: fmt.Sprintf("%s is moving from %s to %s", id, i.Node, to.Node), Percent: percent})
+			say(admin.Progress{Step: fmt.Sprintf("%s is migrating from %s to %s", id, i.Node, to.Node), Percent: percent})
 		})
 		return err
 	})
@@ -78,7 +78,7 @@ func (o *Operator) MoveInstance(ctx context.Context, id fsm.InstanceID, node fsm
 		return err
 	}
 	moved.Took = o.cfg.Clock().Sub(began).Milliseconds()
-	say(admin.Progress{Step: fmt.Sprintf("%s runs on %s", id, to.Node), Done: true, Moved: &moved})
+	say(admin.Progress{Step: fmt.Sprintf("%s is running on %s", id, to.Node), Done: true, Moved: &moved})
 	return nil
 }
 
@@ -88,7 +88,7 @@ func (o *Operator) Connect(ctx context.Context, id fsm.InstanceID, port int) (ne
 	err := o.cfg.Control.View(func(v *fsm.View) (err error) {
 		var ok bool
 		if i, ok = fsm.Instances.Get(v, id); !ok {
-			err = fmt.Errorf("there is no instance %q: see `hive instance list`", id)
+			err = fmt.Errorf("instance %q not found: see `hive instance list`", id)
 		} else if i.State != fsm.InstanceRunning {
 			err = fmt.Errorf("instance %s is %s", id, i.State)
 		}

@@ -29,7 +29,7 @@ func (o *Operator) ClusterKeys(ctx context.Context) ([]admin.Key, error) {
 // RotateKeys begins rotations. The nodes go on by themselves. The answer marks the keys that are not replaced.
 func (o *Operator) RotateKeys(ctx context.Context, ch admin.KeyChange) ([]admin.Key, error) {
 	if len(ch.Kinds) == 0 {
-		return nil, errors.New("no kind of keys is named")
+		return nil, errors.New("no key kind specified")
 	}
 	var names []string
 	for _, k := range ch.Kinds {

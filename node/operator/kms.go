@@ -24,7 +24,7 @@ func (o *Operator) ResetKeyPolicy(ctx context.Context, name string) (out admin.K
 	cmd, err := o.decide(ctx, func(d *fsm.Draft) error {
 		x, ok := fsm.CustomerKeys.Read(d, fsm.CustomerKeyID(id))
 		if !ok || id != name && principal.AccountOf(name) != string(x.Account) {
-			return fmt.Errorf("there is no KMS key %q: give a key id or key ARN from `aws kms list-keys`", name)
+			return fmt.Errorf("KMS key %q not found: specify a key ID or key ARN from `aws kms list-keys`", name)
 		}
 		out = admin.KeyPolicyReset{Key: id, Account: string(x.Account), Previous: x.PolicyNow(d.View())}
 		x.Policy, x.Trusted = policy.DefaultForKey(out.Account), nil
@@ -37,7 +37,7 @@ func (o *Operator) ResetKeyPolicy(ctx context.Context, name string) (out admin.K
 	propose := func(ctx context.Context) error { return o.cfg.Control.Propose(ctx, cmd) }
 	err = o.operate(ctx, fsm.AccountID(out.Account), "ResetKeyPolicy", map[string]any{"keyId": id}, propose)
 	if errors.Is(err, fsm.ErrConflict) {
-		err = fmt.Errorf("the key was changed at the same time, run the command again: %w", err)
+		err = fmt.Errorf("the key was modified concurrently; run the command again: %w", err)
 	}
 	return out, err
 }

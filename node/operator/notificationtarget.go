@@ -101,17 +101,17 @@ func (o *Operator) AddNotificationTarget(ctx context.Context, in admin.Notificat
 	told := map[string]any{"name": made.Name, "kind": made.Kind, "url": made.Shown, "subject": made.Subject, "account": made.Account}
 	return o.toldTarget(made), o.decided(ctx, "AddNotificationTarget", told, func(d *fsm.Draft) error {
 		if _, has := fsm.NotificationTargets.Read(d, made.Name); has {
-			return fmt.Errorf("there is a notification target %s: remove it first to change it", made.Name)
+			return fmt.Errorf("notification target %s already exists: to change it, remove it first", made.Name)
 		}
 		if _, ok := fsm.AccountOf(d.View(), made.Account); !ok && made.Account != "" {
-			return fmt.Errorf("there is no account %s: see `hive account list`", made.Account)
+			return fmt.Errorf("account %s not found: see `hive account list`", made.Account)
 		}
 		n := 0
 		for range fsm.NotificationTargets.From(d.View(), "") {
 			n++
 		}
 		if n >= maxTargets {
-			return fmt.Errorf("there are %d notification targets already, which is the most", n)
+			return fmt.Errorf("the limit of %d notification targets has been reached: remove one first", n)
 		}
 		fsm.NotificationTargets.Save(d, made.Name, made)
 		return nil
@@ -123,25 +123,25 @@ func (o *Operator) newTarget(in admin.NotificationTarget) (t fsm.NotificationTar
 	u, err := url.Parse(in.URL)
 	switch {
 	case !targetName.MatchString(in.Name):
-		return t, fmt.Errorf("%q is not the name of a target: take up to 64 letters, digits, hyphens and underscores", in.Name)
+		return t, fmt.Errorf("invalid target name %q: use up to 64 letters, digits, hyphens and underscores", in.Name)
 	case err != nil || u.Host == "":
-		return t, errors.New("the URL of the target is not valid: give one such as https://example.com/hook or nats://example.com:4222")
+		return t, errors.New("invalid target URL: expected a URL such as https://example.com/hook or nats://example.com:4222")
 	case len(in.URL)+len(in.Token) > maxTargetSecret:
-		return t, fmt.Errorf("URL and token have more than %d bytes", maxTargetSecret)
+		return t, fmt.Errorf("the URL and token exceed %d bytes", maxTargetSecret)
 	case in.Kind == fsm.TargetWebhook && u.Scheme != "http" && u.Scheme != "https":
-		return t, errors.New("a webhook has a URL with http or https")
+		return t, errors.New("a webhook URL must use http or https")
 	case in.Kind == fsm.TargetWebhook && in.Subject != "":
-		return t, errors.New("only NATS has subjects")
+		return t, errors.New("a subject is valid only for NATS targets")
 	case strings.ContainsAny(in.Token, "\r\n\x00"):
-		return t, errors.New("the token has several lines")
+		return t, errors.New("the token must be a single line")
 	case in.Kind == fsm.TargetNATS && u.Scheme != "nats" && u.Scheme != "tls":
-		return t, errors.New("NATS has a URL with nats or tls")
+		return t, errors.New("a NATS URL must use nats or tls")
 	case in.Kind == fsm.TargetNATS && in.Token != "":
-		return t, errors.New("give the token of NATS in its URL: nats://TOKEN@HOST:4222")
+		return t, errors.New("specify the NATS token in the URL: nats://TOKEN@HOST:4222")
 	case in.Kind == fsm.TargetNATS && !natsSubject.MatchString(in.Subject):
-		return t, errors.New("give a subject of NATS without wildcards, such as photos.changes")
+		return t, errors.New("a NATS subject without wildcards is required, such as photos.changes")
 	case in.Kind != fsm.TargetWebhook && in.Kind != fsm.TargetNATS:
-		return t, fmt.Errorf("%q is not a kind of target: give %s or %s", in.Kind, fsm.TargetWebhook, fsm.TargetNATS)
+		return t, fmt.Errorf("invalid target kind %q: expected %s or %s", in.Kind, fsm.TargetWebhook, fsm.TargetNATS)
 	}
 	t = fsm.NotificationTarget{
 		Name: in.Name, Kind: in.Kind, Account: in.Account, Subject: in.Subject, Shown: shownAddress(u), Created: o.cfg.Clock().UnixMilli(),
@@ -165,7 +165,7 @@ func shownAddress(u *url.URL) string {
 }
 
 func errNoTarget(name string) error {
-	return fmt.Errorf("there is no notification target %s: see `hive notification-target list`", name)
+	return fmt.Errorf("notification target %s not found: see `hive notification-target list`", name)
 }
 
 // RemoveNotificationTarget removes a target and the messages that wait for it. Buckets may still name it.

@@ -43,12 +43,12 @@ func TestNotificationTargetsKeepTheirSecrets(t *testing.T) {
 		want string
 	}{
 		{func(*admin.NotificationTarget) {}, "remove it first"},
-		{func(x *admin.NotificationTarget) { x.Name = "a b" }, "is not the name of a target"},
-		{func(x *admin.NotificationTarget) { x.Name, x.URL = "n", "example.com" }, "is not valid"},
+		{func(x *admin.NotificationTarget) { x.Name = "a b" }, "invalid target name"},
+		{func(x *admin.NotificationTarget) { x.Name, x.URL = "n", "example.com" }, "invalid target URL"},
 		{func(x *admin.NotificationTarget) { x.Name, x.URL = "n", "file://host/etc" }, "http or https"},
-		{func(x *admin.NotificationTarget) { x.Name, x.Kind = "n", "kafka" }, "not a kind of target"},
-		{func(x *admin.NotificationTarget) { x.Name, x.Account = "n", "999999999999" }, "no account 999999999999"},
-		{func(x *admin.NotificationTarget) { x.Name, x.Token = "n", strings.Repeat("x", 9000) }, "more than"},
+		{func(x *admin.NotificationTarget) { x.Name, x.Kind = "n", "kafka" }, "invalid target kind"},
+		{func(x *admin.NotificationTarget) { x.Name, x.Account = "n", "999999999999" }, "account 999999999999 not found"},
+		{func(x *admin.NotificationTarget) { x.Name, x.Token = "n", strings.Repeat("x", 9000) }, "exceed"},
 		{func(x *admin.NotificationTarget) { x.Name, x.Kind, x.URL, x.Token = "n", "nats", "nats://h", "" }, "subject"},
 	} {
 		in := hook
@@ -60,7 +60,7 @@ func TestNotificationTargetsKeepTheirSecrets(t *testing.T) {
 	if err := r.RemoveNotificationTarget(t.Context(), "hook"); err != nil {
 		t.Error(err)
 	}
-	if err := r.RemoveNotificationTarget(t.Context(), "hook"); err == nil || !strings.Contains(err.Error(), "there is no notification target") {
+	if err := r.RemoveNotificationTarget(t.Context(), "hook"); err == nil || !strings.Contains(err.Error(), "not found") {
 		t.Errorf("again: %v", err)
 	}
 }

@@ -43,7 +43,7 @@ func (o *Operator) LogLevel(ctx context.Context, ch admin.LogLevelChange) ([]adm
 			known = known || node == ch.Node
 		}
 		if !known {
-			return nil, fmt.Errorf("there is no node %s: see `hive node list`", ch.Node)
+			return nil, fmt.Errorf("node %s not found: see `hive node list`", ch.Node)
 		}
 		nodes = []fsm.NodeID{ch.Node}
 	}

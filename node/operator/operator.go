@@ -199,7 +199,8 @@ func (o *Operator) operate(ctx context.Context, account fsm.AccountID, name stri
 		Account: account, Name: name, Parameters: raw, PrincipalID: o.who.Name, SourceIP: o.who.From,
 	}, change)
 	if err == nil {
-		o.cfg.Log.Info("an operator has changed something", "operator", o.who.Name, "account", account, "change", name, "parameters", parameters)
+		o.cfg.Log.Info("operator made a change", "operator", o.who.Name, "account", account, "change", name, "parameters",
+			parameters)
 	}
 	return err
 }

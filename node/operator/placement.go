@@ -54,7 +54,7 @@ func (o *Operator) emptied(v *fsm.View, names []fsm.NodeID) ([]fsm.NodeID, error
 		node := nodeOf(string(name))
 		m, ok := fsm.Members.Get(v, node)
 		if !ok || !slices.Contains(m.Caps, cluster.CapS3) {
-			return nil, fmt.Errorf("%s is no node that keeps objects: see `hive placement status`", node)
+			return nil, fmt.Errorf("%s is not a storage node: see `hive placement status`", node)
 		}
 		if !slices.Contains(out, node) {
 			out = append(out, node)
@@ -71,7 +71,8 @@ func (o *Operator) emptied(v *fsm.View, names []fsm.NodeID) ([]fsm.NodeID, error
 		}
 	}
 	if t, ok := fsm.PartitioningOf(v); ok && left < t.NodesNeeded() {
-		return nil, fmt.Errorf("an object needs %d nodes, and %d would be left: join another node first", t.NodesNeeded(), left)
+		return nil, fmt.Errorf("the erasure coding profile requires %d nodes, but only %d would be left: "+
+			"join another node first", t.NodesNeeded(), left)
 	}
 	return out, nil
 }
@@ -94,7 +95,7 @@ func (o *Operator) Place(ctx context.Context, ch admin.PlacementChange) (admin.P
 	}
 	err := o.decided(ctx, names[ch.Action], map[string]any{"without": strings.Join(asked, ",")}, func(d *fsm.Draft) error {
 		if _, formed := fsm.PartitioningOf(d.View()); !formed {
-			return errors.New("the cluster has no places for objects yet: wait until it has formed")
+			return errors.New("the cluster has no shard slots yet: wait until it has formed")
 		}
 		without, err := o.emptied(d.View(), ch.Without)
 		fsm.ChangePlacing(d, func(p *fsm.Placing) {
@@ -118,13 +119,13 @@ func (o *Operator) grow(ctx context.Context, name string, plan func(*fsm.View) (
 	var cmd fsm.Command
 	err := o.cfg.Control.View(func(v *fsm.View) (err error) { cmd, err = plan(v); return err })
 	if err == nil && cmd == nil {
-		err = errors.New("the nodes allow no more shards for each object: join others first")
+		err = errors.New("not enough nodes for a wider erasure coding profile: join more nodes first")
 	}
 	if err == nil {
 		err = o.operated(ctx, "", name, nil, cmd)
 	}
 	if errors.Is(err, fsm.ErrConflict) {
-		err = errors.New("objects are being moved: wait until `hive placement status` says that they are settled")
+		err = errors.New("rebalancing is in progress: wait until `hive placement status` shows settled")
 	}
 	if err != nil {
 		return admin.Placement{}, err

@@ -27,7 +27,7 @@ func TestPlacesForObjectsMoveAsOperatorsWant(t *testing.T) {
 		without []fsm.NodeID
 		want    string
 	}{
-		{"scatter", nil, "unknown action"}, {admin.PlacementApply, []fsm.NodeID{"nobody"}, "n-nobody is no node that keeps objects"},
+		{"scatter", nil, "unknown action"}, {admin.PlacementApply, []fsm.NodeID{"nobody"}, "n-nobody is not a storage node"},
 		{admin.PlacementApply, []fsm.NodeID{"n-a", "n-b", "n-c"}, "join another node first"},
 	} {
 		if _, err := change(x.action, x.without...); err == nil || !strings.Contains(err.Error(), x.want) {

@@ -43,12 +43,13 @@ type pool struct {
 func parsePool(text string) (p pool, err error) {
 	if strings.Contains(text, ":") {
 		if p.six, err = fsm.ParseSixPool(text); err != nil {
-			err = fmt.Errorf("%w: give one with 32 to 64 bits, such as 2001:db8:1::/48", err)
+			err = fmt.Errorf("%w: expected a prefix length from /32 to /64, such as 2001:db8:1::/48", err)
 		}
 		return p, err
 	}
 	if p.four, err = fsm.ParseAddressRange(text); err != nil {
-		err = fmt.Errorf("%w: give a range such as 192.168.1.200-220 or 203.0.113.0/28, or a prefix such as 2001:db8:1::/48", err)
+		err = fmt.Errorf("%w: expected a range such as 192.168.1.200-220 or 203.0.113.0/28, "+
+			"or a prefix such as 2001:db8:1::/48", err)
 	}
 	return p, err
 }
@@ -111,11 +112,12 @@ func (o *Operator) AddAddressPool(ctx context.Context, in admin.AddressPool) (ad
 		return in, err
 	}
 	if r.six.IsValid() && in.Elastic {
-		return in, errors.New("there are no Elastic IP addresses for IPv6: add the prefix without --elastic-only")
+		return in, errors.New("Elastic IP addresses do not support IPv6: add the prefix without --elastic-only")
 	}
 	made := fsm.AddressPool{Range: r.String(), Zone: in.Zone, Elastic: in.Elastic, Node: nodeOf(string(in.Node)), Link: in.Interface}
 	if r.six.IsValid() && made.Node != "" {
-		return in, errors.New("a VPC gets a part of an IPv6 prefix, and its instances can be on every node: add the prefix without --node")
+		return in, errors.New("an IPv6 pool cannot be restricted to a node, because VPCs span all nodes: " +
+			"add the prefix without --node")
 	}
 	err = o.changePool(ctx, "AddAddressPool", made, func(d *fsm.Draft) error {
 		for _, p := range fsm.AddressPools.Scan(d.View(), "") {
@@ -124,14 +126,14 @@ func (o *Operator) AddAddressPool(ctx context.Context, in admin.AddressPool) (ad
 			}
 		}
 		if zones := fsm.Zones(d.View()); in.Zone != "" && !slices.Contains(zones, in.Zone) {
-			return fmt.Errorf("no node is in the zone %q: give one of %s", in.Zone, strings.Join(zones, ", "))
+			return fmt.Errorf("zone %q has no nodes: expected one of %s", in.Zone, strings.Join(zones, ", "))
 		}
 		if err := o.checkPlace(d.View(), made); err != nil {
 			return err
 		}
 		own, err := nodeAddresses(d.View())
 		if i := slices.IndexFunc(own, r.contains); err != nil || i >= 0 {
-			return cmp.Or(err, fmt.Errorf("a node has an address of %s: give a part that nothing else uses", made.Range))
+			return cmp.Or(err, fmt.Errorf("%s contains a node's address: specify an unused range", made.Range))
 		}
 		fsm.AddressPools.Save(d, made.Range, made)
 		return nil
@@ -147,7 +149,7 @@ func (o *Operator) checkPlace(v *fsm.View, p fsm.AddressPool) error {
 	case p.Node != "" && !known:
 		return fmt.Errorf("%s is not a member: see `hive node list`", p.Node)
 	case p.Node != "" && p.Zone != "" && p.Zone != member.Zone:
-		return fmt.Errorf("%s is in the zone %s: leave out --zone", p.Node, member.Zone)
+		return fmt.Errorf("%s is in zone %s: omit --zone", p.Node, member.Zone)
 	case p.Link == "" || p.Node != o.cfg.Self.About().Node:
 		return nil
 	}
@@ -181,14 +183,15 @@ func (o *Operator) RemoveAddressPool(ctx context.Context, text string) error {
 	}
 	return o.changePool(ctx, "RemoveAddressPool", fsm.AddressPool{Range: r.String()}, func(d *fsm.Draft) error {
 		if _, ok := fsm.AddressPools.Read(d, r.String()); !ok {
-			return fmt.Errorf("there is no pool %s: see `hive network pool list`", r)
+			return fmt.Errorf("pool %s not found: see `hive network pool list`", r)
 		}
 		used := r.used(d.View())
 		switch {
 		case len(used) > 0 && r.six.IsValid():
-			return fmt.Errorf("VPCs have %d ranges of %s, such as %s: disassociate them first", len(used), r, used[0])
+			return fmt.Errorf("VPCs use %d CIDR blocks from %s, such as %s: disassociate them first", len(used), r, used[0])
 		case len(used) > 0:
-			return fmt.Errorf("accounts and instances have %d addresses of %s, such as %s: release them, and stop the instances, first", len(used), r, used[0])
+			return fmt.Errorf("%d addresses of %s are in use, such as %s: release the Elastic IPs and stop the instances first",
+				len(used), r, used[0])
 		}
 		fsm.AddressPools.Remove(d, r.String())
 		return nil

@@ -17,7 +17,7 @@ func TestPoolsOfAddresses(t *testing.T) {
 	}
 	for _, x := range []struct{ pool, zone, want string }{
 		{"192.168.1.220-230", "", "overlaps with the pool 192.168.1.200-192.168.1.220"}, {"192.168.0.0/16", "", "overlaps"},
-		{"here", "", "give a range such as"}, {"192.0.2.1", "nowhere", "no node is in the zone"},
+		{"here", "", "expected a range such as"}, {"192.0.2.1", "nowhere", "has no nodes"},
 	} {
 		if _, err := r.AddAddressPool(t.Context(), admin.AddressPool{Range: x.pool, Zone: x.zone}); err == nil || !strings.Contains(err.Error(), x.want) {
 			t.Errorf("%s: %v", x.pool, err)
@@ -29,7 +29,7 @@ func TestPoolsOfAddresses(t *testing.T) {
 	if err := r.RemoveAddressPool(t.Context(), "192.168.1.200-220"); err != nil {
 		t.Error(err)
 	}
-	if err := r.RemoveAddressPool(t.Context(), "192.168.1.200-220"); err == nil || !strings.Contains(err.Error(), "there is no pool") {
+	if err := r.RemoveAddressPool(t.Context(), "192.168.1.200-220"); err == nil || !strings.Contains(err.Error(), "not found") {
 		t.Errorf("again: %v", err)
 	}
 }
@@ -72,8 +72,8 @@ func TestPoolsOfIPv6Addresses(t *testing.T) {
 		want string
 	}{
 		{admin.AddressPool{Range: "2001:db8:1:100::/56"}, "overlaps with the pool 2001:db8:1::/48"}, {admin.AddressPool{Range: "fd00::/48"}, "such as 2001:db8:1::/48"},
-		{admin.AddressPool{Range: "2001:db8:2::/48", Elastic: true}, "without --elastic-only"}, {admin.AddressPool{Range: "2001:db8:2::/48", Zone: "nowhere"}, "no node is in the zone"},
-		{admin.AddressPool{Range: "127.0.0.0/28"}, "a node has an address of"},
+		{admin.AddressPool{Range: "2001:db8:2::/48", Elastic: true}, "without --elastic-only"}, {admin.AddressPool{Range: "2001:db8:2::/48", Zone: "nowhere"}, "has no nodes"},
+		{admin.AddressPool{Range: "127.0.0.0/28"}, "contains a node's address"},
 	} {
 		if _, err := r.AddAddressPool(t.Context(), x.pool); err == nil || !strings.Contains(err.Error(), x.want) {
 			t.Errorf("%+v: %v", x.pool, err)

@@ -22,7 +22,7 @@ func (o *Operator) PlanRecovery(ctx context.Context) (admin.Recovery, error) {
 func (o *Operator) Recover(ctx context.Context, in admin.RecoveryChoice) error {
 	err := o.cfg.Recovery.Begin(ctx, in.Lost)
 	if err == nil {
-		o.cfg.Log.Warn("an operator recovers the cluster without a quorum", "operator", o.who.Name, "lost", in.Lost)
+		o.cfg.Log.Warn("operator started recovery from quorum loss", "operator", o.who.Name, "lost", in.Lost)
 	}
 	return err
 }

@@ -46,13 +46,14 @@ func (o *Operator) AddReplicationTarget(ctx context.Context, in admin.Replicatio
 	u, err := url.Parse(in.Endpoint)
 	switch {
 	case in.Bucket == "" || len(in.Bucket) > 63 || strings.ContainsAny(string(in.Bucket+in.Name), "/\x00 "):
-		return in, fmt.Errorf("%q is not the name of a bucket", in.Bucket)
+		return in, fmt.Errorf("invalid bucket name %q", in.Bucket)
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
-		return in, fmt.Errorf("%q is not an endpoint: give one such as https://s3.eu-west-1.amazonaws.com or http://10.0.0.1:9999", in.Endpoint)
+		return in, fmt.Errorf("invalid endpoint %q: "+
+			"expected a URL such as https://s3.eu-west-1.amazonaws.com or http://10.0.0.1:9999", in.Endpoint)
 	case in.AccessKey == "" || in.SecretKey == "":
-		return in, errors.New("give the access key and the secret key of a user there")
+		return in, errors.New("an access key ID and a secret access key for the destination are required")
 	case in.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(in.CA)):
-		return in, errors.New("the CA has no certificate in PEM")
+		return in, errors.New("the CA file contains no PEM certificate")
 	}
 	if in.Account, err = o.targetAccount(in.Account); err != nil {
 		return in, err
@@ -69,7 +70,7 @@ func (o *Operator) AddReplicationTarget(ctx context.Context, in admin.Replicatio
 	told := map[string]any{"bucket": made.Bucket, "account": made.Account, "endpoint": made.Endpoint, "accessKeyId": made.AccessKey} // without the secret
 	return toldTarget(made), o.decided(ctx, "AddReplicationTarget", told, func(d *fsm.Draft) error {
 		if _, here := fsm.Buckets.Read(d, made.Bucket); here {
-			return fmt.Errorf("this cluster has a bucket %s itself, which rules can name without a target", made.Bucket)
+			return fmt.Errorf("bucket %s is in this cluster: replication rules can use it without a target", made.Bucket)
 		}
 		key := fsm.NewTargetKey(made.Account, made.Bucket)
 		fsm.ReplicationTargets.Read(d, key)
@@ -85,7 +86,7 @@ func (o *Operator) targetAccount(id fsm.AccountID) (fsm.AccountID, error) {
 	}
 	return id, o.cfg.Control.View(func(v *fsm.View) error {
 		if _, ok := fsm.AccountOf(v, id); !ok {
-			return fmt.Errorf("there is no account %s: see `hive account list`", id)
+			return fmt.Errorf("account %s not found: see `hive account list`", id)
 		}
 		return nil
 	})
@@ -102,7 +103,7 @@ func (o *Operator) replicationTarget(ctx context.Context, account fsm.AccountID,
 	return t, o.cfg.Control.View(func(v *fsm.View) error {
 		var ok bool
 		if t, ok = fsm.ReplicationTargets.Get(v, fsm.NewTargetKey(account, bucket)); !ok {
-			return fmt.Errorf("there is no target %s of the account %s: see `hive replication-target list`", bucket, account)
+			return fmt.Errorf("target %s not found in account %s: see `hive replication-target list`", bucket, account)
 		}
 		return nil
 	})
@@ -138,7 +139,7 @@ func (o *Operator) ResyncReplication(ctx context.Context, in admin.ReplicationRe
 	err := o.cfg.Control.View(func(v *fsm.View) error {
 		b, ok := fsm.Buckets.Get(v, in.Bucket)
 		if account = b.Owner; !ok || !fsm.BucketConfigs.Has(v, fsm.NewBucketConfigKey(in.Bucket, "PutBucketReplication", "")) {
-			return fmt.Errorf("there is no bucket %s with replication rules", in.Bucket)
+			return fmt.Errorf("bucket %s does not exist or has no replication rules", in.Bucket)
 		}
 		return nil
 	})

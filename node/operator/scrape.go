@@ -29,7 +29,7 @@ func (o *Operator) ScrapeToken(ctx context.Context, in admin.ScrapeTokenRequest)
 		}
 		raw := make([]byte, scrapeTokenBytes)
 		if _, err := io.ReadFull(o.cfg.Rand, raw); err != nil {
-			return fmt.Errorf("draw a token: %w", err)
+			return fmt.Errorf("generate a token: %w", err)
 		}
 		out.Token = base64.RawURLEncoding.EncodeToString(raw)
 		sealed, err := o.cfg.Sealer.Seal([]byte(out.Token), fsm.ScrapeTokenContext)

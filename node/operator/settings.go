@@ -90,7 +90,8 @@ func (o *Operator) switchesRun(ctx context.Context) error {
 		}
 	}
 	if len(without) > 0 {
-		return fmt.Errorf("%w: Open vSwitch does not run on %s; install the package openvswitch-switch there", cluster.ErrBadInput, strings.Join(without, ", "))
+		return fmt.Errorf("%w: Open vSwitch is not running on %s; install the openvswitch-switch package there",
+			cluster.ErrBadInput, strings.Join(without, ", "))
 	}
 	return nil
 }

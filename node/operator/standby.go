@@ -33,8 +33,8 @@ func (o *Operator) PromoteRestored(ctx context.Context) (admin.BackupPlan, error
 		return toldPlan(plan), err
 	}
 	if err := o.cfg.Backups.Claim(ctx, plan.To, false, true); err != nil {
-		return admin.BackupPlan{}, fmt.Errorf("the cluster is promoted, but its backups stay suspended until you repeat "+
-			"this or run `hive backup schedule` with --to: %w", err)
+		return admin.BackupPlan{}, fmt.Errorf("the cluster was promoted, "+
+			"but its backups stay suspended until you retry or run `hive backup schedule` with --to: %w", err)
 	}
 	err = o.decided(ctx, "ResumeBackups", map[string]any{"to": shownPlace(plan.To)}, func(d *fsm.Draft) error {
 		fsm.ChangeBackupPlan(d, func(p *fsm.BackupPlan) { p.Suspended, p.Failed, p.Cause = false, 0, "" })

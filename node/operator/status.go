@@ -21,13 +21,14 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	known, since, ok := o.state.ask(o.readState)
 	switch {
 	case !ok:
-		warn("this node's state has not been readable since " + since.UTC().Format(time.RFC3339) + ": its disk hangs")
+		warn("this node's state has not been readable since " + since.UTC().Format(time.RFC3339) + ": its disk is not " +
+			"responding")
 	case known.err != nil && replaying:
-		warn("this node builds its state again and shows it once a leader tells how far it must go")
+		warn("this node is rebuilding its state, which is unavailable until it catches up with a leader")
 	case known.err != nil:
 		return out, known.err
 	case known.cluster.ID == "":
-		warn("this node has not caught up with its cluster yet: is a member reachable?")
+		warn("this node has not caught up with the cluster yet: check that it can reach another member")
 	}
 	out.Warnings = append(out.Warnings, known.keys...)
 	out.Level, out.InUse = fsm.Level, known.cluster.Level
@@ -42,7 +43,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	if all {
 		out.Nodes = o.nodesHealth(ctx, out.Node, out.Members)
 	} else if trouble := o.cfg.Blobs.Trouble(); trouble != nil {
-		warn("this node takes no writes: " + trouble.Error())
+		warn("this node is rejecting writes: " + trouble.Error())
 	}
 	return out, nil
 }

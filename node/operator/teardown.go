@@ -63,7 +63,7 @@ func (o *Operator) DeleteAccount(ctx context.Context, account string, force bool
 	if err != nil {
 		return err
 	}
-	say(admin.Progress{Step: "account " + string(a.ID) + " is deleted", Percent: 100, Done: true})
+	say(admin.Progress{Step: "account " + string(a.ID) + " was deleted", Percent: 100, Done: true})
 	return nil
 }
 
@@ -72,9 +72,9 @@ func (o *Operator) dropAccount(ctx context.Context, a fsm.Account, force bool) e
 	refused := (*fsm.Error)(nil)
 	switch {
 	case errors.Is(err, fsm.ErrInUse) && errors.As(err, &refused):
-		return fmt.Errorf("account %s has %s: delete them first, or repeat with --force to have them deleted", a.ID, refused.Name)
+		return fmt.Errorf("account %s has %s: delete them first, or use --force", a.ID, refused.Name)
 	case errors.Is(err, fsm.ErrDenied):
-		return fmt.Errorf("account %s is the cluster's last one: create another first", a.ID)
+		return fmt.Errorf("account %s is the cluster's only account: create another first", a.ID)
 	}
 	return err
 }
@@ -92,7 +92,7 @@ func (o *Operator) tearDown(ctx context.Context, a fsm.Account, say func(string)
 		if err := o.operated(ctx, a.ID, "UpdateAccount", map[string]any{"suspended": true}, &fsm.UpdateAccount{Account: a}); err != nil {
 			return err
 		}
-		say("suspended: nobody acts for it any more")
+		say("account suspended")
 	}
 	id := string(a.ID)
 	t := teardown{
@@ -106,10 +106,10 @@ func (o *Operator) tearDown(ctx context.Context, a fsm.Account, say func(string)
 			step = func(ctx context.Context) error { return o.dropRecords(ctx, a.ID, kind.Type) }
 		}
 		if err := step(ctx); err != nil {
-			return fmt.Errorf("%w; what was deleted is gone, the account is suspended: repeat the command to go on", err)
+			return fmt.Errorf("%w; the account is suspended and partially deleted: run the command again to resume", err)
 		}
 	}
-	say("users, groups, roles and policies go with the account")
+	say("users, groups, roles and policies are deleted with the account")
 	return o.dropAccount(ctx, a, true)
 }
 
@@ -186,7 +186,7 @@ func (t *teardown) instances(ctx context.Context) error {
 		select {
 		case <-time.After(time.Second):
 		case <-ctx.Done():
-			return fmt.Errorf("%d instances are still ending: %w", len(ids), ctx.Err())
+			return fmt.Errorf("%d instances are still shutting down: %w", len(ids), ctx.Err())
 		}
 	}
 }

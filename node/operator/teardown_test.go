@@ -33,7 +33,7 @@ func TestADeletionTakesAllThatTheAccountHas(t *testing.T) {
 	if len(r.Tenants.Callers) != 1 || !r.Tenants.Callers[string(shop.AccountID)] {
 		t.Errorf("things were deleted as %v, not as the account", r.Tenants.Callers)
 	}
-	if last := steps[len(steps)-1]; !strings.Contains(last, string(shop.AccountID)+" is deleted") {
+	if last := steps[len(steps)-1]; !strings.Contains(last, string(shop.AccountID)+" was deleted") {
 		t.Errorf("steps %q", steps)
 	}
 	if _, err := r.Account(t.Context(), "shop"); err == nil {
@@ -58,7 +58,7 @@ func TestADeletionAcceptsAnInstanceThatIsShuttingDown(t *testing.T) {
 func TestTheLastAccountCannotBeDeleted(t *testing.T) {
 	r := operatortest.New(t)
 	err := r.DeleteAccount(t.Context(), string(operatortest.First), false, func(p admin.Progress) { t.Errorf("told %+v", p) })
-	if err == nil || !strings.Contains(err.Error(), "last one") {
+	if err == nil || !strings.Contains(err.Error(), "only account") {
 		t.Errorf("got %v", err)
 	}
 }

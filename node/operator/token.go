@@ -72,7 +72,7 @@ func (o *Operator) RevokeToken(ctx context.Context, id string) error {
 	defer cancel()
 	err := o.operated(ctx, "", "RevokeJoinToken", map[string]any{"tokenId": id}, &fsm.RevokeToken{ID: id})
 	if errors.Is(err, fsm.ErrNotFound) {
-		return fmt.Errorf("there is no token %q: see `hive token list`", id)
+		return fmt.Errorf("token %q not found: see `hive token list`", id)
 	}
 	return err
 }

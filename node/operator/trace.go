@@ -34,7 +34,7 @@ func tracedPort(text string) (protocol string, port uint16, err error) {
 	}
 	n, err := strconv.ParseUint(number, 10, 16)
 	if err != nil || n == 0 || protocol != "tcp" && protocol != "udp" {
-		return "", 0, fmt.Errorf("%q is no port: give one such as 443 or 53/udp, or icmp", text)
+		return "", 0, fmt.Errorf("invalid port %q: expected a value such as 443, 53/udp or icmp", text)
 	}
 	return protocol, uint16(n), nil
 }

@@ -20,7 +20,7 @@ func TestATraceAsksForAPort(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "0", "65536", "80/sctp", "http", "icmp/8"} {
-		if _, err := r.TraceNetwork(t.Context(), "i-1", "internet", text); err == nil || !strings.Contains(err.Error(), "give one such as 443") {
+		if _, err := r.TraceNetwork(t.Context(), "i-1", "internet", text); err == nil || !strings.Contains(err.Error(), "expected a value such as 443") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

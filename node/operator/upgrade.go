@@ -50,6 +50,6 @@ func (o *Operator) Restart(ctx context.Context, node fsm.NodeID) error {
 	if !known {
 		return fmt.Errorf("%s is not a member: see `hive node list`", node)
 	}
-	o.cfg.Log.Info("an operator restarts a node", "operator", o.who.Name, "node", node)
+	o.cfg.Log.Info("operator requested a node restart", "operator", o.who.Name, "node", node)
 	return o.cfg.Nodes.Restart(ctx, node)
 }

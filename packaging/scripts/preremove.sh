@@ -5,4 +5,4 @@ set -e
 case ${1:-} in remove | 0) ;; *) exit 0 ;; esac
 [ -d /run/systemd/system ] || exit 0
 systemctl disable --now hive.service
-systemctl stop hive-guests.service # instances that still run go on
+systemctl stop hive-guests.service # running instances are not affected

@@ -53,7 +53,7 @@ code() {
   check 'go vet' go vet $tests,manual,faults ./...
   check 'go vet without the manual and the faults' go vet cmd/hive/man_none.go cmd/hive/systemclock.go # for its package, go vet would go through all others again
   check staticcheck "${tool[@]}" $staticcheck $tests ./...
-  check 'staticcheck of the manual' "${tool[@]}" $staticcheck -tags=manual,faults ./cmd/hive
+  check 'staticcheck with fault injection' "${tool[@]}" $staticcheck -tags=faults ./cmd/hive
 }
 
 case ${1:-all} in

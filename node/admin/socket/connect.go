@@ -19,7 +19,7 @@ const connectTimeout = 20 * time.Second
 func (d *door) connect(w http.ResponseWriter, r *http.Request) {
 	port, err := strconv.Atoi(r.URL.Query().Get("port"))
 	if err != nil || port < 1 || port > 65535 || r.Header.Get("Upgrade") != admin.ConnectProto {
-		d.answer(w, nil, fmt.Errorf("give a port from 1 to 65535, and upgrade to %s", admin.ConnectProto))
+		d.answer(w, nil, fmt.Errorf("expected a port from 1 to 65535 and an upgrade to %s", admin.ConnectProto))
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), connectTimeout)

@@ -254,7 +254,7 @@ func (d *door) answer(w http.ResponseWriter, out any, err error) {
 		out = admin.Error{Message: err.Error()}
 	}
 	if err := json.NewEncoder(w).Encode(out); err != nil {
-		d.log.Debug("admin answer", "err", err)
+		d.log.Debug("admin response", "err", err)
 	}
 }
 
@@ -300,7 +300,7 @@ func (d *door) bundle(w http.ResponseWriter, r *http.Request) {
 	err := d.Bundle(r.Context(), func(files admin.NodeFiles) {
 		began = true
 		if err := json.NewEncoder(w).Encode(files); err != nil {
-			d.log.Debug("admin answer", "err", err)
+			d.log.Debug("admin response", "err", err)
 		}
 	})
 	switch {
@@ -319,7 +319,7 @@ func (d *door) audit(w http.ResponseWriter, r *http.Request) {
 	if text := in.Get("from"); text != "" {
 		var err error
 		if q.From, err = strconv.ParseUint(text, 10, 64); err != nil {
-			d.answer(w, nil, fmt.Errorf("--from %q: give an index of the log", text))
+			d.answer(w, nil, fmt.Errorf("invalid --from %q: expected a log index", text))
 			return
 		}
 	}

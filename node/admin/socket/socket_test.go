@@ -168,7 +168,7 @@ func TestStepsComeAsTheyAreMade(t *testing.T) {
 		t.Errorf("%q, %v", steps, err)
 	}
 	err = client.Stream(t.Context(), "DELETE", "/v1/accounts/"+string(operatortest.First), nil, func(p admin.Progress) { t.Errorf("told %+v", p) })
-	if err == nil || !strings.Contains(err.Error(), "last one") {
+	if err == nil || !strings.Contains(err.Error(), "only account") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -207,7 +207,7 @@ func TestAConnectionIsCarriedToTheInstance(t *testing.T) {
 	if got, err := io.ReadAll(conn); err != nil || string(got) != id+":22" {
 		t.Errorf("got %q, %v", got, err)
 	}
-	if _, err := admin.Connect(t.Context(), dir, "i-2", 22); err == nil || !strings.Contains(err.Error(), `no instance "i-2"`) {
+	if _, err := admin.Connect(t.Context(), dir, "i-2", 22); err == nil || !strings.Contains(err.Error(), `instance "i-2" not found`) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -34,10 +34,12 @@ func ask(c *cli.Context, dir, method, path string, in, out any) error {
 // explain adds the directory to the error if the daemon cannot be reached.
 func (d daemonClient) explain(err error) error {
 	if errors.Is(err, admin.ErrNotRunning) && !holdsFiles(d.dir) && errors.Is(holdsNode(serviceDir), os.ErrPermission) {
-		return fmt.Errorf("there is no node in %s, and that of the service, in %s, may be asked by root only: repeat the command with sudo", d.dir, serviceDir)
+		return fmt.Errorf("no node found in %s, and only root can access the service's node in %s: run the command with sudo",
+			d.dir, serviceDir)
 	}
 	if errors.Is(err, admin.ErrNotRunning) {
-		return fmt.Errorf("no daemon answers for the node in %s: start it with `hive run --hive-dir %s`, or name another directory with --hive-dir",
+		return fmt.Errorf("cannot connect to the daemon of the node in %s: start it with `hive run --hive-dir %s`, "+
+			"or specify another directory with --hive-dir",
 			d.dir, d.dir)
 	}
 	return err

@@ -15,9 +15,10 @@ import (
 func traceCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
-		Name: "trace", Usage: "say why a packet passes, or where it stops and what to change", ArgsUsage: "SRC DST PORT",
-		Description: `SRC and DST are instances, interfaces, addresses, or "internet". PORT is a TCP port, 53/udp or icmp.
-No packet is sent: the answer follows from the rules and routes that the nodes use.
+		Name: "trace", Usage: "analyze reachability between a source and a destination", ArgsUsage: "SRC DST PORT",
+		Description: `SRC and DST are instances, network interfaces, IP addresses or "internet". PORT is a TCP port, a
+UDP port such as 53/udp, or icmp. No packets are sent: the result is computed from the rules and
+routes in effect.
 
 Examples:
   hive network trace i-0123456789abcdef0 i-0fedcba9876543210 5432
@@ -47,7 +48,7 @@ func printTrace(w io.Writer, x fsm.Trace, from, to string) {
 	verb, lost := "reaches", ""
 	if first := slices.IndexFunc(x.Steps, func(s fsm.TraceStep) bool { return s.Stops != "" }); first >= 0 {
 		if verb = "does not reach"; x.Steps[first].Back {
-			verb, lost = "reaches", ", but the answer does not come back"
+			verb, lost = "reaches", ", but the reply is blocked"
 		}
 	}
 	fmt.Fprintf(w, "%s from %s %s %s%s\n\n", what, traceEnd(x.From, from), verb, traceEnd(x.To, to), lost)
@@ -63,7 +64,7 @@ func printTrace(w io.Writer, x fsm.Trace, from, to string) {
 		}
 	}
 	if len(changes) > 0 {
-		fmt.Fprintf(w, "\nTo let it pass:\n  %s\n", strings.Join(changes, "\n  "))
+		fmt.Fprintf(w, "\nTo allow this traffic:\n  %s\n", strings.Join(changes, "\n  "))
 	}
 }
 
@@ -87,7 +88,7 @@ func traceStep(s fsm.TraceStep) string {
 		out += map[bool]string{true: " out", false: " in"}[s.Egress]
 	}
 	if s.Back {
-		out = "answer: " + out
+		out = "reply: " + out
 	}
 	return out
 }

@@ -10,8 +10,9 @@ import (
 
 // endpointNote is printed with keys that may be used on another host. Source for version 1 of the aws CLI: the
 // changes of its release 1.29.0.
-const endpointNote = "Clients that do not know AWS_ENDPOINT_URL send these keys to Amazon: the aws CLI before 1.29 and 2.13, and older versions of\n" +
-	"Terraform's AWS provider. Use `hive aws …`, --endpoint-url, or the provider's `endpoints` block with them.\n"
+const endpointNote = "Clients that do not support AWS_ENDPOINT_URL send their requests to Amazon: the aws CLI " +
+	"before 1.29 and 2.13, and older\nversions of the Terraform AWS provider. With these, use `hive aws …`, " +
+	"--endpoint-url, or an `endpoints` block.\n"
 
 // awsVersion matches the output of `aws --version`: "aws-cli/2.9.19 Python/3.11.2 …".
 var awsVersion = regexp.MustCompile(`^aws-cli/(([0-9]+)\.([0-9]+)[0-9.]*)`)
@@ -38,12 +39,14 @@ func warnClients(ctx context.Context, out output, endpoint string) {
 	// A client that is missing or does not run sends no keys.
 	if version, err := exec.CommandContext(ctx, "aws", "--version").CombinedOutput(); err == nil {
 		if old := ignoresEndpoint(string(version)); old != "" {
-			out.say("hive: the aws CLI %s here ignores AWS_ENDPOINT_URL and would send these keys to Amazon: use `hive aws …`, or `aws --endpoint-url %s …`", old, endpoint)
+			out.say("hive: the aws CLI %s ignores AWS_ENDPOINT_URL and would send requests to Amazon: use `hive aws …`, "+
+				"or `aws --endpoint-url %s …`", old, endpoint)
 		}
 	}
 	for _, name := range []string{"terraform", "tofu"} {
 		if _, err := exec.LookPath(name); err == nil {
-			out.say("hive: with %s, use a version of the AWS provider that knows AWS_ENDPOINT_URL, or give it an `endpoints` block for %s: an older one would send these keys to Amazon", name, endpoint)
+			out.say("hive: with %s, use an AWS provider version that supports AWS_ENDPOINT_URL, "+
+				"or add an `endpoints` block for %s: older versions would send requests to Amazon", name, endpoint)
 			break
 		}
 	}

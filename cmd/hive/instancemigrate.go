@@ -15,21 +15,23 @@ import (
 func instanceMigrateCommand() *cli.Command {
 	var dir, to string
 	return &cli.Command{
-		Name: "migrate", Usage: "move a running instance to another node", ArgsUsage: "INSTANCE",
-		Description: `The guest runs on, with its volumes, addresses and open connections, and stands still for a moment at the
-end. If the move fails or you interrupt it, the instance stays where it is.
+		Name: "migrate", Usage: "live-migrate an instance to another node", ArgsUsage: "INSTANCE",
+		Description: `The instance keeps its volumes, addresses and open connections, and pauses briefly at the end.
+If the migration fails or is interrupted, the instance stays on its current node.
 
 Examples:
   hive instance migrate i-0123456789abcdef0
   hive instance migrate i-0123456789abcdef0 --to node2`,
-		Flags: []cli.Flag{dirFlag(&dir), &cli.StringFlag{Name: "to", Usage: "`NODE` to move it to", DefaultText: "the one with the most room", Destination: &to}},
+		Flags: []cli.Flag{dirFlag(&dir),
+			&cli.StringFlag{Name: "to", Usage: "destination `NODE`", DefaultText: "the node with the most free capacity",
+				Destination: &to}},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 1, 1); err != nil {
 				return err
 			}
 			id := c.Args().First()
 			if !strings.HasPrefix(id, "i-") || strings.ContainsAny(id, "/?#%") {
-				return usagef("give an instance's id, such as i-0123456789abcdef0")
+				return usagef("expected an instance ID, such as i-0123456789abcdef0")
 			}
 			return migrateInstance(c, dir, id, to)
 		},
@@ -56,7 +58,7 @@ func migrateInstance(c *cli.Context, dir, id, to string) error {
 	}
 	bar.close()
 	return out.answer(moved, func(w io.Writer) {
-		fmt.Fprintf(w, "%s runs on %s now. That took %.1f s, of which the guest stood still for %d ms.\n",
+		fmt.Fprintf(w, "%s migrated to %s in %.1f s, with %d ms of downtime.\n",
 			moved.ID, moved.To, (time.Duration(moved.Took) * time.Millisecond).Seconds(), moved.Pause)
 	})
 }

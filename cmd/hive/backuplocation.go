@@ -35,12 +35,15 @@ type placeFlags struct {
 // flags returns the flags for a place. name is "to" or "from".
 func (p *placeFlags) flags(name string) []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: name, Usage: "`PLACE` of the backups: a directory, or s3://BUCKET/PREFIX", Destination: &p.text},
+		&cli.StringFlag{Name: name, Usage: "backup `LOCATION`: a directory or s3://BUCKET/PREFIX", Destination: &p.text},
 		&cli.StringFlag{Name: "endpoint", Usage: "`URL` of the S3 service (default: AWS)", Destination: &p.endpoint},
 		&cli.StringFlag{Name: "s3-region", Usage: "`REGION` of the bucket", DefaultText: "us-east-1", EnvVars: []string{"AWS_REGION"}, Destination: &p.region},
-		&cli.StringFlag{Name: "access-key", Usage: "`ID` of an access key there", EnvVars: []string{"AWS_ACCESS_KEY_ID"}, Destination: &p.accessKey},
-		&cli.StringFlag{Name: "secret-key-file", Usage: "`FILE` with its secret (default: AWS_SECRET_ACCESS_KEY)", Destination: &p.secretFile},
-		&cli.StringFlag{Name: "ca", Usage: "`FILE` with the CA of the endpoint's certificate (default: the CAs that this host trusts)", Destination: &p.ca},
+		&cli.StringFlag{Name: "access-key", Usage: "access key `ID` for the bucket",
+			EnvVars: []string{"AWS_ACCESS_KEY_ID"}, Destination: &p.accessKey},
+		&cli.StringFlag{Name: "secret-key-file", Usage: "`FILE` with the secret access key (default: AWS_SECRET_ACCESS_KEY)",
+			Destination: &p.secretFile},
+		&cli.StringFlag{Name: "ca", Usage: "`FILE` with the endpoint's CA certificate (default: the system trust store)",
+			Destination: &p.ca},
 	}
 }
 
@@ -72,7 +75,7 @@ func (p *placeFlags) place() (*admin.BackupPlace, error) {
 		out.CA = string(raw)
 	}
 	if out.Bucket == "" || out.AccessKey == "" || out.SecretKey == "" {
-		return nil, usagef("%s needs a bucket, --access-key, and --secret-key-file or AWS_SECRET_ACCESS_KEY", p.text)
+		return nil, usagef("%s requires a bucket, --access-key, and --secret-key-file or AWS_SECRET_ACCESS_KEY", p.text)
 	}
 	return out, nil
 }
@@ -102,7 +105,7 @@ type daemonStore struct{ daemonClient }
 
 const backupFilesPath = "/v1/backup/files"
 
-func (d daemonStore) String() string { return "the place of the schedule" }
+func (d daemonStore) String() string { return "the scheduled backup location" }
 
 func (d daemonStore) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	body, err := d.Fetch(ctx, backupFilesPath+"/"+(&url.URL{Path: name}).EscapedPath())

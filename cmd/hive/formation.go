@@ -32,6 +32,7 @@ func interrupted(ctx context.Context, err error, dir, command string) error {
 	if err == nil || ctx.Err() == nil {
 		return err
 	}
-	return fmt.Errorf("interrupted: the daemon goes on in the background; run `hive %s` again with the same flags to go on waiting, `hive status --hive-dir %s` to look, `hive stop --hive-dir %s` to stop it",
+	return fmt.Errorf("interrupted: the daemon keeps running in the background; run `hive %s` with the same flags to "+
+		"resume waiting, `hive status --hive-dir %s` to check it, or `hive stop --hive-dir %s` to stop it",
 		command, dir, dir)
 }

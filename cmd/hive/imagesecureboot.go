@@ -13,7 +13,7 @@ import (
 func microsoftKeys(arch string) (string, error) {
 	firmware, err := qemu.FindSecureFirmware(arch)
 	if err != nil {
-		return "", fmt.Errorf("--secure-boot takes the keys from this machine: %w", err)
+		return "", fmt.Errorf("--secure-boot requires this host's firmware keys: %w", err)
 	}
 	flash, err := os.ReadFile(firmware.Vars)
 	if err != nil {
@@ -24,7 +24,7 @@ func microsoftKeys(arch string) (string, error) {
 		return "", fmt.Errorf("%s: %w", firmware.Vars, err)
 	}
 	if !uefivars.Enrolled(vars) {
-		return "", fmt.Errorf("%s has no platform key, so it would not turn Secure Boot on", firmware.Vars)
+		return "", fmt.Errorf("%s has no platform key, so it cannot enable Secure Boot", firmware.Vars)
 	}
 	store, err := uefivars.Encode(uefivars.Keys(vars))
 	return base64.StdEncoding.EncodeToString(store), err
