@@ -27,8 +27,8 @@ Examples:
   hive backup schedule --every 1h --keep 24 --to /mnt/backups
   hive backup schedule --every 6h --keep 28 --to s3://saved/hive --s3-region eu-west-1 --access-key AKIA... --secret-key-file key`,
 		Flags: append(place.flags("to"), dirFlag(&place.dir), dataFlag(&data), takeOverFlag(&takeOver),
-			&cli.DurationFlag{Name: "every", Usage: "`INTERVAL` between backups", Destination: &every},
-			&cli.IntFlag{Name: "keep", Usage: "keep the latest `N` backups (default: all)", Destination: &keep}),
+			&cli.DurationFlag{Name: "every", DefaultText: "none", Usage: "`INTERVAL` between backups", Destination: &every},
+			&cli.IntFlag{Name: "keep", Usage: "keep the latest `N` backups", DefaultText: "all", Destination: &keep}),
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
 				return err

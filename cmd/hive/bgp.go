@@ -36,7 +36,7 @@ Examples:
   hive network bgp add 2001:db8::1 --asn 65001 --own-asn 65010 --zone ap-southeast-2a --password-file router.key`,
 		Flags: []cli.Flag{
 			dirFlag(&dir),
-			&cli.UintFlag{Name: "asn", Usage: "the router's `ASN`", Destination: &asn},
+			&cli.UintFlag{Name: "asn", DefaultText: "none", Usage: "the router's `ASN`", Destination: &asn},
 			&cli.UintFlag{Name: "own-asn", Usage: "the nodes' `ASN`", Value: 64512, Destination: &own},
 			&cli.StringFlag{Name: "zone", Usage: "peer only with nodes in `ZONE` (default: all)", Destination: &in.Zone},
 			&cli.StringFlag{Name: "password-file", Usage: "`FILE` with the TCP MD5 password", Destination: &passwordFile},

@@ -41,7 +41,7 @@ type devNode struct{ name, dir, ip string }
 func devDirFlag(dest *string) cli.Flag {
 	return &cli.StringFlag{
 		Name: "dir", EnvVars: []string{"HIVE_DEV_DIR"}, Value: "~/.hive-dev",
-		Usage: "development cluster directory `DIR`", Destination: dest,
+		Usage: "development cluster `DIR`", Destination: dest,
 	}
 }
 

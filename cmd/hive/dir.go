@@ -24,7 +24,7 @@ func dirFlag(dest *string) cli.Flag {
 func newDirFlag(dest *string) *cli.StringFlag {
 	return &cli.StringFlag{
 		Name: "hive-dir", Aliases: []string{"data-dir"}, EnvVars: []string{"HIVE_DIR"}, Value: homeDir,
-		Usage: "the node's data directory `DIR`", Destination: dest,
+		Usage: "the node's data `DIR`", Destination: dest,
 	}
 }
 

@@ -34,7 +34,7 @@ Examples:
   hive doctor --hive-dir /srv/hive --output json`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "hive-dir",
-				Aliases: []string{"data-dir"}, EnvVars: []string{"HIVE_DIR"}, Usage: "existing or planned data directory `DIR`",
+				Aliases: []string{"data-dir"}, EnvVars: []string{"HIVE_DIR"}, Usage: "existing or planned data `DIR`",
 				DefaultText: "the existing directory, otherwise " + serviceDir, Destination: &dir},
 			&cli.StringFlag{Name: "bind", Usage: "`IP` address to check ports on (default: the node's, otherwise all)",
 				Destination: &bind},

@@ -46,7 +46,8 @@ Examples:
 		Flags: []cli.Flag{
 			dirFlag(&o.dir),
 			&cli.StringFlag{Name: "filter", Usage: "show only events that match `PATTERN`", Destination: &o.filter},
-			&cli.Uint64Flag{Name: "from", Usage: "start at this `INDEX` of each group's log", Destination: &o.from},
+			&cli.Uint64Flag{Name: "from", DefaultText: "none", Usage: "start at this `INDEX` of each group's log",
+				Destination: &o.from},
 			&cli.StringFlag{Name: "group", Usage: "limit to this Raft `GROUP`: control, index-0, … (default: all)",
 				Destination: &o.group},
 			&cli.BoolFlag{Name: "once", Usage: "print the existing events and exit", Destination: &o.once},

@@ -34,7 +34,8 @@ Examples:
 			dirFlag(&o.dir),
 			&cli.StringFlag{Name: "node", Usage: "apply to `NODE` (default: the local node)", Destination: &o.node},
 			&cli.BoolFlag{Name: "all", Usage: "apply to all nodes", Destination: &o.all},
-			&cli.DurationFlag{Name: "for", Usage: "revert to the configured level after `DURATION`", Destination: &o.long},
+			&cli.DurationFlag{Name: "for", DefaultText: "none", Usage: "revert to the configured level after `DURATION`",
+				Destination: &o.long},
 		},
 		Action: func(c *cli.Context) error { return runLogLevel(c, o) },
 	}

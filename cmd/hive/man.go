@@ -69,7 +69,7 @@ func writeManPages(dir, path string, c *cli.Command) error {
 	page := cli.App{
 		Name: strings.ReplaceAll(path, " ", "-"), Version: node.Version, Usage: c.Usage,
 		UsageText:   fmt.Sprintf("**%s** [options] %s", path, c.ArgsUsage),
-		Description: indentedLines.ReplaceAllString(c.Description+"\n", "\n```\n$0```\n"),
+		Description: indentedLines.ReplaceAllString(c.Description, "\n```\n$0\n```"),
 		Commands:    c.Subcommands, Metadata: map[string]any{"options": options},
 	}
 	text, err := page.ToManWithSection(1)
@@ -84,7 +84,7 @@ func writeManPages(dir, path string, c *cli.Command) error {
 }
 
 // indentedLines matches the examples and tables in a description, which must keep their line breaks.
-var indentedLines = regexp.MustCompile(`(?m)(^ .*\n)+`)
+var indentedLines = regexp.MustCompile(`(?m)^ .*(\n .*)*`)
 
 func writeShared(dir, name, text string) error {
 	path := filepath.Join(dir, name)
