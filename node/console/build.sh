@@ -12,7 +12,7 @@ if [ -e "$built" ] && { [ ! -e node/console/web/package.json ] || [ -z "$(find n
 fi
 if ! node/console/node.sh; then
   [ "${1:-}" = --if-possible ] || exit 1
-  echo 'The program is built without it. The archives of a release have it built already.' >&2
+  echo 'Building without the web console. Release archives include it.' >&2
   exit 0
 fi
 node/console/packages.sh

@@ -23,8 +23,8 @@ await flow(async (v) => {
 		await open(v, '/access?new=1');
 		const dialog = page.getByRole('dialog');
 		await dialog.getByLabel('Name', { exact: true }).fill(user);
-		await dialog.getByLabel('May', { exact: true }).selectOption('ReadOnlyAccess');
-		await dialog.getByLabel('Password for this console').fill('First-Password-1');
+		await dialog.getByLabel('Permissions policy', { exact: true }).selectOption('ReadOnlyAccess');
+		await dialog.getByLabel('Console password').fill('First-Password-1');
 		await accessible(v, 'the dialog for a user');
 		await dialog.getByRole('button', { name: 'Create' }).click();
 		await page.getByRole('heading', { name: user, level: 1 }).waitFor();
@@ -33,22 +33,22 @@ await flow(async (v) => {
 	let seed = '';
 	let used = 0;
 	await step(v, 'the user gets an MFA device', async () => {
-		await page.getByRole('button', { name: 'Add an MFA device' }).click();
+		await page.getByRole('button', { name: 'Assign MFA device' }).click();
 		const dialog = page.getByRole('dialog');
 		seed = await dialog.locator('code').innerText();
 		used = Math.floor(Date.now() / 30_000);
-		await dialog.getByLabel('First code').fill(code(seed, used - 1));
-		await dialog.getByLabel('Second code').fill(code(seed, used));
+		await dialog.getByLabel('MFA code 1').fill(code(seed, used - 1));
+		await dialog.getByLabel('MFA code 2').fill(code(seed, used));
 		await accessible(v, 'the dialog for an MFA device');
-		await dialog.getByRole('button', { name: 'Save' }).click();
+		await dialog.getByRole('button', { name: 'Assign MFA device' }).click();
 		await dialog.waitFor({ state: 'detached' });
 		await accessible(v, 'a user');
 		await shot(v, 'user');
 	});
 	await step(v, 'a policy is written and simulated', async () => {
-		await page.getByRole('button', { name: 'Write a policy' }).click();
+		await page.getByRole('button', { name: 'Create inline policy' }).click();
 		const dialog = page.getByRole('dialog');
-		await dialog.getByLabel('Name of the policy').fill('no-secrets');
+		await dialog.getByLabel('Policy name').fill('no-secrets');
 		await dialog.getByRole('textbox', { name: 'Policy', exact: true }).click();
 		await page.keyboard.press('Control+a');
 		const statement = { Effect: 'Deny', Action: 's3:GetObject', Resource: 'arn:aws:s3:::secrets/*' };
@@ -56,10 +56,10 @@ await flow(async (v) => {
 		await dialog.getByRole('button', { name: 'Save' }).click();
 		await dialog.waitFor({ state: 'detached' });
 		await open(v, '/access?tab=simulator');
-		await page.getByLabel('Who', { exact: true }).selectOption({ label: `Users: ${user}` });
+		await page.getByLabel('Principal', { exact: true }).selectOption({ label: `Users: ${user}` });
 		await page.getByLabel('Actions').fill('s3:GetObject, s3:ListBucket');
 		await page.getByLabel('Resource').fill('arn:aws:s3:::secrets/plan');
-		await page.getByRole('button', { name: 'Find out' }).click();
+		await page.getByRole('button', { name: 'Run simulation' }).click();
 		await page.getByRole('row', { name: /s3:GetObject denied/ }).waitFor();
 		await page.getByRole('row', { name: /s3:ListBucket allowed/ }).waitFor();
 		await accessible(v, 'the simulator');
@@ -78,12 +78,12 @@ await flow(async (v) => {
 		await p.getByRole('button', { name: 'Sign in' }).click();
 		await p.getByLabel('New password').fill('Second-Password-2');
 		await p.getByRole('button', { name: 'Sign in' }).click();
-		await p.getByLabel('Code of your MFA device').waitFor();
+		await p.getByLabel('MFA code').waitFor();
 		await accessible(guest, 'the sign-in with a code');
 		while (Math.floor(Date.now() / 30_000) <= used) {
 			await p.waitForTimeout(1000); // each code works once
 		}
-		await p.getByLabel('Code of your MFA device').fill(code(seed));
+		await p.getByLabel('MFA code').fill(code(seed));
 		await p.getByRole('button', { name: 'Sign in' }).click();
 		await p.getByRole('heading', { name: 'Overview', level: 1 }).waitFor();
 	});
@@ -92,15 +92,15 @@ await flow(async (v) => {
 		assert.equal(await p.getByRole('link', { name: 'Cluster', exact: true }).count(), 0); // that takes hive:ViewCluster
 		await open(guest, '/buckets');
 		await settled(guest);
-		await p.getByRole('button', { name: 'New bucket' }).first().click();
+		await p.getByRole('button', { name: 'Create bucket' }).first().click();
 		await p.getByLabel('Name', { exact: true }).fill('not-mine');
-		await p.getByRole('button', { name: 'Create', exact: true }).click();
+		await p.getByRole('dialog').getByRole('button', { name: 'Create bucket' }).click();
 		await p.getByText(/not authorized|Access Denied/).waitFor();
 	});
 	await guest.context.close();
 	await step(v, 'removing a policy or an MFA device asks first', async () => {
 		await open(v, `/access/users/${user}`);
-		for (const name of ['Delete: no-secrets', 'Detach ReadOnlyAccess', /^Remove: arn:.*:mfa/]) {
+		for (const name of ['Delete no-secrets', 'Detach ReadOnlyAccess', /^Remove arn:.*:mfa/]) {
 			await page.getByRole('button', { name }).click();
 			await page.getByRole('dialog').getByRole('button', { name: 'Remove', exact: true }).click();
 			await page.getByRole('dialog').waitFor({ state: 'detached' });
@@ -109,10 +109,10 @@ await flow(async (v) => {
 	});
 	await step(v, 'an account is made for a tenant', async () => {
 		await open(v, '/cluster?tab=accounts');
-		await page.getByRole('button', { name: 'New account' }).click();
+		await page.getByRole('button', { name: 'Create account' }).click();
 		await page.getByRole('dialog').getByLabel('Name').fill(`tenant-${Date.now()}`);
 		await page.getByRole('dialog').getByRole('button', { name: 'Create' }).click();
-		await page.getByText('The root user’s key').waitFor();
+		await page.getByText('Root access key.').waitFor();
 	});
 	const [key, secret] = await page.getByRole('dialog').locator('code').allInnerTexts();
 	const tenant = await visit();
@@ -129,7 +129,7 @@ await flow(async (v) => {
 		assert.equal(await p.getByRole('heading', { name: 'Nodes' }).count(), 0);
 		await accessible(tenant, 'the overview of a tenant');
 		await open(tenant, '/cluster');
-		await p.getByText('There is no such page').waitFor();
+		await p.getByText('Page not found').waitFor();
 	});
 	clean(tenant);
 });

@@ -10,7 +10,7 @@ await flow(async (v) => {
 	const { page } = v;
 	await step(v, 'a key pair is made and its private key saved', async () => {
 		await open(v, '/key-pairs');
-		await page.getByRole('button', { name: 'New key pair' }).first().click();
+		await page.getByRole('button', { name: 'Create key pair' }).first().click();
 		await page.getByLabel('Name', { exact: true }).fill('laptop');
 		const saving = page.waitForEvent('download');
 		await page.getByRole('dialog').getByRole('button', { name: 'Create' }).click();
@@ -23,7 +23,7 @@ await flow(async (v) => {
 		await page.getByLabel('Name', { exact: true }).fill("it's $HOME");
 		await page.getByLabel('Image', { exact: true }).selectOption({ label: await optionOf(v, 'Image', env('HIVE_IMAGE')) });
 		await page.getByLabel('User data').fill("#!/bin/sh\necho 'it is' $HOME\n");
-		await page.getByLabel('Let everybody reach it by SSH').uncheck();
+		await page.getByLabel('Allow SSH traffic from anywhere').uncheck();
 		const command = await page.locator('pre', { hasText: 'aws ec2 run-instances' }).innerText();
 		const said = spawnSync('bash', ['-c', `${command} --dry-run --endpoint-url ${env('HIVE_ENDPOINT')}`], {
 			encoding: 'utf8',
@@ -42,7 +42,7 @@ await flow(async (v) => {
 		await page.getByText('aws ec2 create-security-group').waitFor();
 		await accessible(v, 'the launch of an instance');
 		await shot(v, 'launch');
-		await page.getByRole('button', { name: 'Launch', exact: true }).click();
+		await page.getByRole('button', { name: 'Launch instance', exact: true }).click();
 		await page.getByRole('heading', { name: /^web/ }).waitFor();
 	});
 	await step(v, 'it runs', async () => {

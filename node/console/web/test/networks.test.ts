@@ -15,13 +15,13 @@ await flow(async (v) => {
 			.getByLabel('Image', { exact: true })
 			.selectOption({ label: images.find((i) => i.startsWith(env('HIVE_IMAGE'))) ?? '' });
 		await page.getByLabel('Type', { exact: true }).selectOption('t3.nano');
-		await page.getByLabel('Let everybody reach it by SSH').uncheck();
+		await page.getByLabel('Allow SSH traffic from anywhere').uncheck();
 		await page
 			.getByLabel('User data')
 			.fill('#!/bin/sh\nmkdir -p /srv\necho open for business >/srv/index.html\nhttpd -p 80 -h /srv\n');
-		await page.getByRole('button', { name: 'Launch', exact: true }).click();
+		await page.getByRole('button', { name: 'Launch instance', exact: true }).click();
 		await page.locator('h1 .badge', { hasText: 'running' }).waitFor({ timeout: boots });
-		address = (await page.locator('dl > div', { hasText: 'Public address' }).locator('code').innerText()).trim();
+		address = (await page.locator('dl > div', { hasText: 'Public IP address' }).locator('code').innerText()).trim();
 	});
 	const answer = async () => {
 		try {
@@ -31,27 +31,27 @@ await flow(async (v) => {
 		}
 	};
 	const check = async () => {
-		await page.getByRole('tab', { name: 'Picture' }).click();
-		await page.getByRole('button', { name: 'The internet' }).click();
+		await page.getByRole('tab', { name: 'Resource map' }).click();
+		await page.getByRole('button', { name: /^Internet/ }).click();
 		await page.getByRole('button', { name: /^shop/ }).click();
 		await page.getByLabel('Port', { exact: true }).fill('80');
-		await page.getByRole('button', { name: 'Check' }).click();
+		await page.getByRole('button', { name: 'Analyze path' }).click();
 	};
 	await step(v, 'the picture tells what keeps visitors out', async () => {
 		await open(v, '/networks');
 		await page.getByRole('link', { name: /^vpc-/ }).first().click();
 		await settled(v);
 		await check();
-		await page.getByText('No: it does not get from The internet to shop.').waitFor();
-		await page.getByText('What would let it pass').waitFor();
+		await page.getByText('Not reachable: traffic from Internet to shop is blocked.').waitFor();
+		await page.getByText('To allow this traffic').waitFor();
 		await accessible(v, 'the picture of a network');
 		await shot(v, 'network');
 		assert.equal(await answer(), '');
 	});
 	await step(v, 'the group is opened', async () => {
 		await page.getByRole('tab', { name: 'Security groups' }).click();
-		await page.getByRole('button', { name: 'Allow something: default' }).click();
-		await page.getByLabel('What', { exact: true }).selectOption('http');
+		await page.getByRole('button', { name: 'Add rule: default' }).click();
+		await page.getByLabel('Type', { exact: true }).selectOption('http');
 		await accessible(v, 'the dialog for a rule');
 		await page.getByRole('dialog').getByRole('button', { name: 'Add' }).click();
 		await page.getByText('TCP 80').waitFor();
@@ -59,7 +59,7 @@ await flow(async (v) => {
 	});
 	await step(v, 'the web server answers', async () => {
 		await check();
-		await page.getByText('Yes: it gets from The internet to shop').waitFor();
+		await page.getByText('Reachable: traffic from Internet to shop and its replies are allowed.').waitFor();
 		for (const until = Date.now() + boots; !(await answer()).includes('open for business'); ) {
 			assert(Date.now() < until, `${address} does not answer`);
 			await page.waitForTimeout(500);

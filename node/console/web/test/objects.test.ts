@@ -13,13 +13,13 @@ await flow(async (v) => {
 	const bucket = `pictures-${Date.now()}`;
 	await step(v, 'a bucket is made', async () => {
 		await open(v, '/buckets');
-		await page.getByRole('button', { name: 'New bucket' }).first().click();
+		await page.getByRole('button', { name: 'Create bucket' }).first().click();
 		await page.getByLabel('Name', { exact: true }).fill(bucket);
-		await page.getByLabel('Keep old versions').check();
+		await page.getByLabel('Enable versioning').check();
 		await accessible(v, 'the dialog for a bucket');
-		await page.getByRole('button', { name: 'Create', exact: true }).click();
+		await page.getByRole('dialog').getByRole('button', { name: 'Create bucket' }).click();
 		await page.getByRole('heading', { name: bucket, level: 1 }).waitFor();
-		await page.getByText('Nothing is here yet').waitFor();
+		await page.getByText('No objects').waitFor();
 	});
 	const hostile = '<img src=x onerror=alert(1)> & "notes".txt';
 	await step(v, 'files are uploaded, a large one in parts', async () => {
@@ -33,12 +33,12 @@ await flow(async (v) => {
 				{ name: hostile, mimeType: 'text/plain', buffer: Buffer.from('first') },
 				{ name: 'page.html', mimeType: 'text/html', buffer: Buffer.from('<script>parent.document.title="taken"</script>') },
 			]);
-		await page.getByRole('button', { name: /^Stop .*bin$/ }).click();
-		await page.getByRole('button', { name: /^Try .*bin again$/ }).click();
-		await page.getByText('All uploads are done').waitFor();
+		await page.getByRole('button', { name: /^Cancel .*bin$/ }).click();
+		await page.getByRole('button', { name: /^Retry .*bin$/ }).click();
+		await page.getByText('All uploads finished').waitFor();
 		await page.getByRole('button', { name: hostile }).waitFor();
 		await page.getByRole('cell', { name: '40 MiB' }).waitFor();
-		await page.getByRole('button', { name: 'Clear the list' }).click();
+		await page.getByRole('button', { name: 'Clear list' }).click();
 		await accessible(v, 'a bucket');
 		await shot(v, 'bucket');
 	});
@@ -47,7 +47,7 @@ await flow(async (v) => {
 		const dialog = page.getByRole('dialog');
 		await dialog.getByText('first', { exact: true }).waitFor();
 		await dialog.getByRole('button', { name: 'Share' }).click();
-		await dialog.getByRole('button', { name: 'Make the link' }).click();
+		await dialog.getByRole('button', { name: 'Create presigned URL' }).click();
 		const link = await dialog.locator('pre', { hasText: 'X-Amz-Signature' }).innerText();
 		await accessible(v, 'an object');
 		const answer = await fetch(link);
@@ -67,16 +67,16 @@ await flow(async (v) => {
 		await other.close();
 	});
 	await step(v, 'an object is deleted, and restored from its versions', async () => {
-		await page.getByLabel(`Choose ${hostile}`).check();
-		await page.getByRole('button', { name: 'Delete 1 entry' }).click();
+		await page.getByLabel(`Select ${hostile}`).check();
+		await page.getByRole('button', { name: 'Delete 1 item' }).click();
 		await page.getByRole('dialog').getByRole('button', { name: 'Delete', exact: true }).click();
 		await page.getByRole('button', { name: hostile }).waitFor({ state: 'detached' });
 		await page.getByLabel('Show versions').check();
 		await page
-			.getByRole('row', { name: /deleted/ })
+			.getByRole('row', { name: /delete marker/ })
 			.getByRole('button', { name: hostile })
 			.click();
-		await page.getByRole('button', { name: 'Undo the deletion' }).click();
+		await page.getByRole('button', { name: 'Remove delete marker' }).click();
 		await page.getByRole('dialog').waitFor({ state: 'detached' });
 		await page.getByLabel('Show versions').uncheck();
 		await page.getByRole('button', { name: hostile }).waitFor();
@@ -84,10 +84,10 @@ await flow(async (v) => {
 	await step(v, 'settings are written in a form and as JSON', async () => {
 		await page.getByRole('tab', { name: 'Settings' }).click();
 		await page.getByRole('button', { name: /^Lifecycle/ }).click();
-		await page.getByLabel('Delete after days').fill('30');
+		await page.getByLabel('Expire current versions').fill('30');
 		await page.getByRole('textbox', { name: 'Lifecycle: JSON' }).getByText('"Days": 30').waitFor();
 		await accessible(v, 'the settings of a bucket');
-		await page.getByRole('button', { name: 'Save' }).click();
+		await page.getByRole('button', { name: 'Save changes' }).click();
 		await page.getByRole('button', { name: /^Lifecycle.*on$/ }).waitFor();
 		await page.getByRole('button', { name: /^Policy/ }).click();
 		const editor = page.getByRole('textbox', { name: 'Policy: JSON' });
@@ -102,12 +102,12 @@ await flow(async (v) => {
 		};
 		await page.keyboard.insertText(JSON.stringify(policy));
 		await page.locator('.notice.warn').waitFor({ state: 'detached' });
-		await page.getByRole('button', { name: 'Save' }).click();
+		await page.getByRole('button', { name: 'Save changes' }).click();
 		await page.getByRole('button', { name: /^Policy.*\. ?set$/ }).waitFor();
 	});
 	const setting = (name: string) => page.getByRole('button', { name: new RegExp(`^${name}`) });
 	const badge = (name: string, text: string) => setting(name).getByText(text, { exact: true }).waitFor();
-	const save = () => page.getByRole('button', { name: 'Save' }).click();
+	const save = () => page.getByRole('button', { name: 'Save changes' }).click();
 	const answer = async (name: string) => {
 		await page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
 		await page.getByRole('dialog').waitFor({ state: 'detached' });
@@ -116,31 +116,31 @@ await flow(async (v) => {
 		const block = 'Block public access';
 		await badge(block, 'on');
 		await setting(block).click();
-		await page.getByRole('button', { name: `Remove: ${block}` }).click();
+		await page.getByRole('button', { name: `Remove ${block}` }).click();
 		await page.getByRole('dialog').getByText('can then make objects public').waitFor();
 		await accessible(v, 'the confirmation');
 		await shot(v, 'bucket-confirmation');
 		await answer('Cancel');
 		await badge(block, 'on');
-		await page.getByLabel('Ignore such lists').uncheck();
+		await page.getByLabel('Ignore all public ACLs').uncheck();
 		await save();
-		await answer('Save');
+		await answer('Save changes');
 		await badge(block, 'partial (3 of 4)');
-		await page.getByRole('button', { name: `Remove: ${block}` }).click();
+		await page.getByRole('button', { name: `Remove ${block}` }).click();
 		await answer('Remove');
 		await badge(block, 'off');
 	});
 	await step(v, 'badges follow the content', async () => {
-		await badge('Who pays', 'bucket owner');
-		await badge('Ownership', 'ACLs disabled');
-		await badge('Versions', 'on');
-		await setting('Versions').click();
-		await page.getByLabel('State').selectOption('Suspended');
+		await badge('Requester pays', 'bucket owner');
+		await badge('Object ownership', 'ACLs disabled');
+		await badge('Versioning', 'on');
+		await setting('Versioning').click();
+		await page.getByLabel('Status').selectOption('Suspended');
 		await save();
-		await answer('Save');
-		await badge('Versions', 'suspended');
+		await answer('Save changes');
+		await badge('Versioning', 'suspended');
 		await setting('Lifecycle').click();
-		await page.getByLabel('State').selectOption('Disabled');
+		await page.getByLabel('Status').selectOption('Disabled');
 		await save();
 		await badge('Lifecycle', 'off');
 		await setting('Policy').click();
@@ -152,9 +152,9 @@ await flow(async (v) => {
 		];
 		await page.keyboard.insertText(JSON.stringify({ Version: '2012-10-17', Statement }));
 		await save();
-		await answer('Save');
+		await answer('Save changes');
 		await badge('Policy', 'public');
-		await badge('Access by web pages', 'unknown');
+		await badge('Cross-origin', 'unknown');
 		await setting('Policy').click();
 		await shot(v, 'bucket-settings');
 	});

@@ -5,7 +5,7 @@ await flow(async (v) => {
 	const { page } = v;
 	await settled(v);
 	await step(v, 'all nodes are fine', async () => {
-		await page.getByText('Everything is fine').waitFor({ timeout: 2 * patience });
+		await page.getByText('The cluster is healthy').waitFor({ timeout: 2 * patience });
 	});
 	await step(v, 'a node is killed, and the picture tells', async () => {
 		process.kill(Number(env('HIVE_VICTIM')), 'SIGKILL');

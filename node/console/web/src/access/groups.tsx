@@ -51,7 +51,7 @@ export function Groups() {
 			{making && (
 				<Dialog title={access.newGroup} close={() => setMaking(false)}>
 					<Form
-						action={words.create}
+						action={access.newGroup}
 						busy={make.busy}
 						error={make.error}
 						cancel={() => setMaking(false)}
@@ -74,7 +74,7 @@ export function Group({ name }: { name: string }) {
 			trail={[[access.groups, '/access?tab=groups']]}
 			actions={
 				<Button icon={Trash2} onClick={() => setEnding(true)}>
-					{words.delete}
+					{access.deleteGroup}
 				</Button>
 			}
 		>
@@ -92,8 +92,8 @@ export function Group({ name }: { name: string }) {
 			</Card>
 			{ending && (
 				<Confirm
-					title={`${words.delete}: ${name}`}
-					action={words.delete}
+					title={`${words.delete} ${name}`}
+					action={access.deleteGroup}
 					close={() => setEnding(false)}
 					act={async () => {
 						for (const u of members.data ?? []) {

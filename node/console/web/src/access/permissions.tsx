@@ -78,8 +78,8 @@ export function Permissions({ of }: { of: Entity }) {
 							type="button"
 							class="icon-button"
 							disabled={act.busy}
-							aria-label={`${words.delete}: ${name}`}
-							onClick={() => remove(`${words.delete}: ${name}`, () => deleteInline(of, name))}
+							aria-label={`${words.delete} ${name}`}
+							onClick={() => remove(`${words.delete} ${name}`, () => deleteInline(of, name))}
 						>
 							<Trash2 size={14} aria-hidden="true" />
 						</button>
@@ -122,7 +122,7 @@ function AttachPolicy({ close, act }: { close: () => void; act: (arn: string) =>
 	return (
 		<Dialog title={access.attach} close={close}>
 			<Form
-				action={words.add}
+				action={access.attach}
 				busy={attach.busy}
 				error={attach.error ?? all.error}
 				cancel={close}

@@ -40,7 +40,7 @@ export function Policies() {
 						show: (p) => <a href={path('access', 'policies', p.Arn ?? '')}>{p.PolicyName}</a>,
 					},
 					{
-						name: access.own,
+						name: access.policyType,
 						value: (p) => (isAWS(p.Arn) ? access.aws : access.own),
 						show: (p) => <Badge tone={isAWS(p.Arn) ? 'plain' : 'good'}>{isAWS(p.Arn) ? access.aws : access.own}</Badge>,
 					},
@@ -79,7 +79,7 @@ export function Policy({ arn }: { arn: string }) {
 			actions={
 				!isAWS(arn) && (
 					<Button icon={Trash2} onClick={() => setEnding(true)}>
-						{words.delete}
+						{access.deletePolicy}
 					</Button>
 				)
 			}
@@ -91,8 +91,8 @@ export function Policy({ arn }: { arn: string }) {
 			{now.data ? <Document key={now.data.text} arn={arn} text={now.data.text} done={now.reload} /> : now.loading && <Loading />}
 			{ending && (
 				<Confirm
-					title={`${words.delete}: ${now.data?.name}`}
-					action={words.delete}
+					title={`${words.delete} ${now.data?.name}`}
+					action={access.deletePolicy}
 					close={() => setEnding(false)}
 					act={() => remove(arn)}
 				>

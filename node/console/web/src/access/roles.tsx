@@ -77,7 +77,7 @@ function NewRole({ close }: { close: () => void }) {
 	});
 	return (
 		<Dialog title={access.newRole} close={close} wide>
-			<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+			<Form action={access.newRole} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 				<Text label={words.name} value={name} set={setName} required />
 				<Choice
 					label={access.trusts}
@@ -108,7 +108,7 @@ export function Role({ name }: { name: string }) {
 			trail={[[access.roles, '/access?tab=roles']]}
 			actions={
 				<Button icon={Trash2} onClick={() => setEnding(true)}>
-					{words.delete}
+					{access.deleteRole}
 				</Button>
 			}
 		>
@@ -134,7 +134,12 @@ export function Role({ name }: { name: string }) {
 				</>
 			)}
 			{ending && (
-				<Confirm title={`${words.delete}: ${name}`} action={words.delete} close={() => setEnding(false)} act={() => remove(name)}>
+				<Confirm
+					title={`${words.delete} ${name}`}
+					action={access.deleteRole}
+					close={() => setEnding(false)}
+					act={() => remove(name)}
+				>
 					<p>{access.noRolesHint}</p>
 				</Confirm>
 			)}

@@ -85,7 +85,7 @@ export function User({ name }: { name: string }) {
 			{ending && u && (
 				<Confirm
 					title={access.deleteUser}
-					action={words.delete}
+					action={access.deleteUser}
 					close={() => setEnding(false)}
 					act={async () => {
 						await remove(name, u);
@@ -160,7 +160,7 @@ function Membership({ name, u, done }: PartProps) {
 				))}
 			</ul>
 			{others.length > 0 && (
-				<Form action={words.add} busy={act.busy} send={() => void act.run(chosen)}>
+				<Form action={access.join} busy={act.busy} send={() => void act.run(chosen)}>
 					<Choice label={access.join} value={chosen} set={set} options={others.map((g) => g.GroupName ?? '')} />
 				</Form>
 			)}
@@ -181,7 +181,7 @@ function Keys({ name, u, done }: PartProps) {
 	const [confirm, dialog] = useConfirm(done);
 	const erase = (AccessKeyId: string) =>
 		confirm({
-			title: `${words.delete}: ${AccessKeyId}`,
+			title: `${words.delete} ${AccessKeyId}`,
 			action: words.delete,
 			warning: access.keyWarning,
 			act: () => call('iam/DeleteAccessKey', { UserName: name, AccessKeyId }),
@@ -211,7 +211,7 @@ function Keys({ name, u, done }: PartProps) {
 						<button
 							type="button"
 							class="icon-button"
-							aria-label={`${words.delete}: ${k.AccessKeyId}`}
+							aria-label={`${words.delete} ${k.AccessKeyId}`}
 							onClick={() => erase(k.AccessKeyId ?? '')}
 						>
 							<Trash2 size={14} aria-hidden="true" />
@@ -265,7 +265,7 @@ function Devices({ name, u, done }: PartProps) {
 	const [confirm, dialog] = useConfirm(done);
 	const take = (SerialNumber: string) =>
 		confirm({
-			title: `${words.remove}: ${SerialNumber.split('/').pop()}`,
+			title: `${words.remove} ${SerialNumber.split('/').pop()}`,
 			action: words.remove,
 			warning: access.mfaWarning,
 			act: async () => {
@@ -291,7 +291,7 @@ function Devices({ name, u, done }: PartProps) {
 						<button
 							type="button"
 							class="icon-button"
-							aria-label={`${words.remove}: ${d.SerialNumber}`}
+							aria-label={`${words.remove} ${d.SerialNumber}`}
 							onClick={() => take(d.SerialNumber ?? '')}
 						>
 							<Trash2 size={14} aria-hidden="true" />
@@ -330,7 +330,7 @@ function NewDevice({ name, close, done }: { name: string; close: () => void; don
 		<Dialog title={access.newMFA} close={close}>
 			<Failure of={made.error} />
 			{made.data && (
-				<Form action={words.save} busy={enable.busy} error={enable.error} cancel={close} send={() => void enable.run()}>
+				<Form action={access.newMFA} busy={enable.busy} error={enable.error} cancel={close} send={() => void enable.run()}>
 					<p>{access.scan}</p>
 					<img class="qr" src={`data:image/png;base64,${made.data.QRCodePNG}`} alt="" />
 					<Copied text={atob(made.data.Base32StringSeed ?? '')} />

@@ -90,7 +90,7 @@ function NewUser({ close }: { close: () => void }) {
 					<a href={path('access', 'users', name)}>{name}</a>
 				</>
 			) : (
-				<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+				<Form action={access.newUser} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 					<Text label={access.userName} value={name} set={setName} required />
 					<Choice label={access.permission} value={policy} set={setPolicy} options={first} />
 					<Text

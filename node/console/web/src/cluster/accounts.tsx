@@ -78,7 +78,7 @@ function NewAccount({ close }: { close: () => void }) {
 			{key ? (
 				<ShownKey of={key} />
 			) : (
-				<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+				<Form action={cluster.newAccount} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 					<Text label={cluster.accountName} hint={cluster.accountHint} value={name} set={set} required />
 				</Form>
 			)}
@@ -173,7 +173,7 @@ export function Account({ id }: { id: string }) {
 			{ending && (
 				<Confirm
 					title={cluster.deleteAccount}
-					action={words.delete}
+					action={cluster.deleteAccount}
 					type={a?.name || id}
 					close={() => setEnding(false)}
 					act={async () => {

@@ -145,7 +145,7 @@ function UploadDisk({ close, done }: { close: () => void; done: () => void }) {
 				</>
 			) : (
 				<Form
-					action={words.create}
+					action={instances.upload}
 					busy={make.busy}
 					error={make.error}
 					cancel={close}

@@ -180,7 +180,7 @@ function MakeImage({ id, close }: { id: string; close: () => void }) {
 	});
 	return (
 		<Dialog title={instances.makeImage} close={close}>
-			<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+			<Form action={instances.makeImage} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 				<Text label={words.name} hint={instances.makeImageHint} value={name} set={set} required />
 			</Form>
 		</Dialog>

@@ -57,7 +57,7 @@ export default function KeyPairs() {
 				tools={
 					chosen.length > 0 && (
 						<Button kind="danger" icon={Trash2} onClick={() => setEnding(true)}>
-							{words.delete}
+							{instances.deleteKeyPair}
 						</Button>
 					)
 				}
@@ -74,8 +74,8 @@ export default function KeyPairs() {
 			)}
 			{ending && (
 				<Confirm
-					title={`${words.delete}: ${chosen.map((k) => k.KeyName).join(', ')}`}
-					action={words.delete}
+					title={`${words.delete} ${chosen.map((k) => k.KeyName).join(', ')}`}
+					action={instances.deleteKeyPair}
 					close={() => setEnding(false)}
 					act={async () => {
 						for (const k of chosen) {
@@ -110,7 +110,7 @@ function NewKeyPair({ close, done }: { close: () => void; done: (saved: boolean)
 	});
 	return (
 		<Dialog title={instances.newKeyPair} close={close}>
-			<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+			<Form action={instances.newKeyPair} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 				<Text label={words.name} value={name} set={setName} required />
 				<Area label={instances.publicKey} hint={instances.publicKeyHint} value={key} set={setKey} />
 			</Form>

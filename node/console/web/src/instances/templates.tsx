@@ -44,7 +44,7 @@ export function Templates() {
 									{instances.useTemplate}
 								</Button>
 								<Button kind="quiet" icon={Trash2} onClick={() => setEnding(t)}>
-									{words.delete}
+									{instances.deleteTemplate}
 								</Button>
 							</span>
 						),
@@ -53,8 +53,8 @@ export function Templates() {
 			/>
 			{ending && (
 				<Confirm
-					title={`${words.delete}: ${ending.LaunchTemplateName}`}
-					action={words.delete}
+					title={`${words.delete} ${ending.LaunchTemplateName}`}
+					action={instances.deleteTemplate}
 					close={() => setEnding(undefined)}
 					act={async () => {
 						await call('ec2/DeleteLaunchTemplate', { LaunchTemplateId: ending.LaunchTemplateId ?? '' });

@@ -92,7 +92,7 @@ function VolumeList() {
 								{ name: instances.attach, icon: Link2, disabled: !one || !free, act: () => setDoing('attach') },
 								{ name: instances.detach, icon: Link2Off, disabled: !one || free, act: () => setDoing('detach') },
 								{ name: instances.grow, icon: HardDrive, disabled: !one, act: () => setDoing('grow') },
-								{ name: words.delete, icon: Trash2, danger: true, disabled: !free, act: () => setDoing('delete') },
+								{ name: instances.deleteVolume, icon: Trash2, danger: true, disabled: !free, act: () => setDoing('delete') },
 							]}
 						/>
 					)
@@ -119,7 +119,7 @@ function VolumeList() {
 			)}
 			{doing === 'delete' && (
 				<Confirm
-					title={`${words.delete}: ${chosen.map((v) => nameOf(v) || v.VolumeId).join(', ')}`}
+					title={`${words.delete} ${chosen.map((v) => nameOf(v) || v.VolumeId).join(', ')}`}
 					action={words.delete}
 					close={close}
 					act={async () => {
@@ -183,7 +183,7 @@ function Snapshot({ volume, close }: { volume: Ec2Volume; close: () => void }) {
 	});
 	return (
 		<Dialog title={instances.snapshot} close={close}>
-			<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+			<Form action={instances.snapshot} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 				<Text label={instances.description} value={text} set={set} />
 			</Form>
 		</Dialog>
@@ -199,7 +199,7 @@ function Grow({ volume, close, done }: { volume: Ec2Volume; close: () => void; d
 	});
 	return (
 		<Dialog title={instances.grow} close={close}>
-			<Form action={words.save} busy={grow.busy} error={grow.error} cancel={close} send={() => void grow.run()}>
+			<Form action={instances.grow} busy={grow.busy} error={grow.error} cancel={close} send={() => void grow.run()}>
 				<Text label={instances.sizeGiB} type="number" min={volume.Size ?? 1} value={size} set={set} required />
 			</Form>
 		</Dialog>
@@ -232,7 +232,7 @@ function NewVolume({ snapshot, close }: { snapshot: string; close: () => void })
 	return (
 		<Dialog title={instances.newVolume} close={close}>
 			<Form
-				action={words.create}
+				action={instances.newVolume}
 				busy={make.busy}
 				error={make.error ?? from.error}
 				cancel={close}
@@ -303,7 +303,7 @@ function Snapshots({ make }: { make: (snapshot: string) => void }) {
 							items={[
 								{ name: instances.toVolume, icon: HardDrive, disabled: !one, act: () => make(one?.SnapshotId ?? '') },
 								{ name: instances.toImage, icon: Disc3, disabled: !one, act: () => setImaging(true) },
-								{ name: words.delete, icon: Trash2, danger: true, act: () => setEnding(true) },
+								{ name: instances.deleteSnapshot, icon: Trash2, danger: true, act: () => setEnding(true) },
 							]}
 						/>
 					)
@@ -312,7 +312,7 @@ function Snapshots({ make }: { make: (snapshot: string) => void }) {
 			{imaging && one && <ToImage snapshot={one} close={() => setImaging(false)} />}
 			{ending && (
 				<Confirm
-					title={`${words.delete}: ${chosen.map((s) => s.SnapshotId).join(', ')}`}
+					title={`${words.delete} ${chosen.map((s) => s.SnapshotId).join(', ')}`}
 					action={words.delete}
 					close={() => setEnding(false)}
 					act={async () => {
@@ -345,7 +345,7 @@ function ToImage({ snapshot, close }: { snapshot: Ec2Snapshot; close: () => void
 	});
 	return (
 		<Dialog title={instances.toImage} close={close}>
-			<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+			<Form action={instances.toImage} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 				<Text label={words.name} value={name} set={set} required />
 				<Choice
 					label={instances.boot}

@@ -32,7 +32,7 @@ export class ApiError extends Error {
 // reader matches the paths of operations that change nothing.
 const reader = /\/(Describe|Get|List|Head|Lookup|Simulate)\w*$/;
 
-const unreachable = 'The node does not answer. Is it running, and is the network all right?';
+const unreachable = 'Cannot reach the node. Check your network connection and that the node is running.';
 
 // send asks the node. It answers refusals with status 200 and a header, so that they are no errors of the browser.
 export async function send(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
@@ -65,7 +65,7 @@ export async function send(method: string, path: string, body?: unknown, signal?
 	if (said.Code === 'SignInNeeded') {
 		session.set((s) => s && { region: s.region, node: s.node, version: s.version, endpoint: s.endpoint });
 	}
-	throw new ApiError(said.Code ?? 'Refused', said.Message ?? said.error ?? `The node answered ${response.status}.`);
+	throw new ApiError(said.Code ?? 'Refused', said.Message ?? said.error ?? `The request failed with status ${response.status}.`);
 }
 
 async function json<T>(response: Response): Promise<T> {

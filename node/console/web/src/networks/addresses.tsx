@@ -47,7 +47,7 @@ export function Addresses() {
 					</Empty>
 				}
 				columns={[
-					{ name: networks.range, value: (a) => a.PublicIp },
+					{ name: networks.address, value: (a) => a.PublicIp },
 					{
 						name: networks.leadsTo,
 						value: (a) => a.InstanceId,
@@ -88,7 +88,7 @@ function Lead({ address, close, done }: { address: Ec2Address; close: () => void
 	return (
 		<Dialog title={`${networks.associate}: ${address.PublicIp}`} close={close}>
 			<Form
-				action={words.save}
+				action={networks.associate}
 				busy={lead.busy}
 				error={lead.error ?? list.error}
 				cancel={close}

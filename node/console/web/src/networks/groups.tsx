@@ -31,7 +31,7 @@ export function Groups({ n, done }: { n: Network; done: () => void }) {
 					actions={
 						g.GroupName !== 'default' && (
 							<Button kind="quiet" icon={Trash2} onClick={() => setEnding(g)}>
-								{`${words.delete}: ${g.GroupName}`}
+								{`${words.delete} ${g.GroupName}`}
 							</Button>
 						)
 					}
@@ -42,7 +42,7 @@ export function Groups({ n, done }: { n: Network; done: () => void }) {
 			{making && <NewGroup vpc={n.vpc.VpcId ?? ''} close={() => setMaking(false)} done={done} />}
 			{ending && (
 				<Confirm
-					title={`${words.delete}: ${ending.GroupName}`}
+					title={`${words.delete} ${ending.GroupName}`}
 					action={words.delete}
 					close={() => setEnding(undefined)}
 					act={async () => {
@@ -187,7 +187,7 @@ function AddRule({ g, close, done }: { g: Ec2SecurityGroup; close: () => void; d
 	});
 	return (
 		<Dialog title={`${networks.addRule}: ${g.GroupName}`} close={close}>
-			<Form action={words.add} busy={add.busy} error={add.error} cancel={close} send={() => void add.run()}>
+			<Form action={networks.addRule} busy={add.busy} error={add.error} cancel={close} send={() => void add.run()}>
 				<Choice
 					label={networks.direction}
 					value={out}
@@ -220,7 +220,7 @@ function NewGroup({ vpc, close, done }: { vpc: string; close: () => void; done: 
 	});
 	return (
 		<Dialog title={networks.newGroup} close={close}>
-			<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+			<Form action={networks.newGroup} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 				<Text label={networks.groupName} value={name} set={setName} required />
 				<Text label={networks.description} value={text} set={setText} />
 			</Form>

@@ -53,7 +53,7 @@ export function NewVPC({ close }: { close: () => void }) {
 	});
 	return (
 		<Dialog title={networks.newVPC} close={close}>
-			<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+			<Form action={networks.newVPC} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 				<Text label={words.name} value={name} set={setName} />
 				<Text label={networks.range} hint={networks.rangeHint} value={range} set={setRange} required />
 				<Tick label={networks.zones} value={zones} set={setZones} />

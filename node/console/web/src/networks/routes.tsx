@@ -91,7 +91,7 @@ function RouteTable({ n, t, done }: { n: Network; t: Ec2RouteTable; done: () => 
 								''
 							) : (
 								<Button kind="quiet" icon={Trash2} busy={remove.busy} onClick={() => void remove.run(r)}>
-									{words.remove}
+									{networks.removeRoute}
 								</Button>
 							),
 					},
@@ -121,7 +121,7 @@ function AddRoute({ n, table, close, done }: { n: Network; table: string; close:
 	return (
 		<Dialog title={networks.newRoute} close={close}>
 			<Form
-				action={words.add}
+				action={networks.newRoute}
 				busy={add.busy}
 				error={add.error}
 				cancel={close}

@@ -4,7 +4,7 @@ import { nameOf, ofEC2 } from '../instances/data';
 import { call } from '../lib/api';
 import { useLoad } from '../lib/load';
 import { go } from '../lib/router';
-import { networks, words } from '../text';
+import { networks } from '../text';
 import { Button, Failure, Loading, Page } from '../ui/basic';
 import { Confirm } from '../ui/dialog';
 import { Tabs } from '../ui/tabs';
@@ -51,7 +51,7 @@ export function VPC({ id }: { id: string }) {
 			{ending && (
 				<Confirm
 					title={networks.deleteVPC}
-					action={words.delete}
+					action={networks.deleteVPC}
 					type={nameOf(n.vpc) || id}
 					close={() => setEnding(false)}
 					act={async () => {

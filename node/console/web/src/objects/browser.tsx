@@ -268,7 +268,7 @@ function NewFolder({ bucket, prefix, close }: { bucket: string; prefix: string; 
 	});
 	return (
 		<Dialog title={objects.newFolder} close={close}>
-			<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+			<Form action={objects.newFolder} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 				<Text label={objects.folderName} value={name} set={set} required />
 			</Form>
 		</Dialog>

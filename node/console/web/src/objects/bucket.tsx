@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { call } from '../lib/api';
 import { noteCommand } from '../lib/commands';
 import { go, path } from '../lib/router';
-import { objects, words } from '../text';
+import { objects } from '../text';
 import { Button, Page } from '../ui/basic';
 import { Confirm } from '../ui/dialog';
 import { Tabs } from '../ui/tabs';
@@ -36,7 +36,7 @@ export function Bucket({ name }: { name: string }) {
 			{ending && (
 				<Confirm
 					title={objects.deleteBucket}
-					action={words.delete}
+					action={objects.deleteBucket}
 					type={name}
 					close={() => setEnding(false)}
 					act={async () => {

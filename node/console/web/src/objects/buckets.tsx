@@ -67,7 +67,7 @@ function NewBucket({ close }: { close: () => void }) {
 	});
 	return (
 		<Dialog title={objects.newBucket} close={close}>
-			<Form action={words.create} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
+			<Form action={objects.newBucket} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
 				<Text
 					label={objects.bucketName}
 					hint={objects.bucketNameHint}

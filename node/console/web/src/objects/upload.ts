@@ -97,9 +97,9 @@ function put(url: string, body: Blob, signal: AbortSignal, sent: (n: number) => 
 				return;
 			}
 			const said = r.responseText.match(/<Message>([^<]*)/)?.[1];
-			fail(new ApiError('Refused', said ?? r.getResponseHeader('Hive-Status') ?? `The node answered ${r.status}.`));
+			fail(new ApiError('Refused', said ?? r.getResponseHeader('Hive-Status') ?? `The request failed with status ${r.status}.`));
 		};
-		r.onerror = () => fail(new ApiError('Unreachable', 'The connection broke off.'));
+		r.onerror = () => fail(new ApiError('Unreachable', 'The connection was lost.'));
 		signal.addEventListener('abort', () => r.abort());
 		r.send(body);
 	});

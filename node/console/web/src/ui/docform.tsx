@@ -52,7 +52,7 @@ function Fields({ doc, parts, set }: { doc: Doc; parts: Part[]; set: (doc: Doc) 
 									<Fields doc={item} parts={p.parts} set={(d) => change(items.map((x, j) => (j === i ? d : x)))} />
 									<div>
 										<Button kind="quiet" icon={Trash2} onClick={() => change(items.filter((_, j) => j !== i))}>
-											{`${words.remove}: ${p.list} ${i + 1}`}
+											{`${words.remove} ${p.list} ${i + 1}`}
 										</Button>
 									</div>
 								</fieldset>

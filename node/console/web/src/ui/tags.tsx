@@ -30,7 +30,7 @@ export function TagEditor({ tags, save }: { tags: { Key?: string; Value?: string
 					</Badge>
 				))}
 				<Button kind="quiet" onClick={() => set(all.length ? all : [{ Key: '', Value: '' }])}>
-					{`${words.edit}: ${words.tags}`}
+					{words.editTags}
 				</Button>
 			</div>
 		);
@@ -51,7 +51,7 @@ export function TagEditor({ tags, save }: { tags: { Key?: string; Value?: string
 					<button
 						type="button"
 						class="icon-button"
-						aria-label={`${words.remove}: ${t.Key || i + 1}`}
+						aria-label={`${words.remove} ${t.Key || i + 1}`}
 						onClick={() => set(now.filter((_, j) => j !== i))}
 					>
 						<X size={16} aria-hidden="true" />
@@ -60,7 +60,7 @@ export function TagEditor({ tags, save }: { tags: { Key?: string; Value?: string
 			))}
 			<div>
 				<Button icon={Plus} onClick={() => set([...now, { Key: '', Value: '' }])}>
-					{words.add}
+					{words.addTag}
 				</Button>
 			</div>
 		</Form>
