@@ -28,25 +28,16 @@ type group struct {
 // protoRaft returns the ALPN of a Raft group's raw connections.
 func protoRaft(id fsm.GroupID) string { return "hive-raft/" + string(id) }
 
-// protoHeart is the ALPN of the heartbeats of all groups.
-const protoHeart = "hive-heart"
-
 // openGroups opens the control group and the index groups.
 func (n *Node) openGroups() error {
 	boot, err := bootID()
 	if err != nil {
 		return err
 	}
-	n.heart = raftnode.NewHeart(raftnode.HeartConfig{
-		Node: n.cfg.Node, Listener: n.port.Stream(protoHeart), Log: n.log,
-		Dial: func(ctx context.Context, node fsm.NodeID) (net.Conn, error) {
-			return n.port.Dial(ctx, node, protoHeart)
-		},
-	})
 	for i := range n.cfg.IndexGroups + 1 {
 		id, class := groupAt(i)
 		cfg := n.groupConfig(id, class, boot)
-		cfg.Listener, cfg.Heart = n.port.Stream(protoRaft(id)), n.heart
+		cfg.Listener = n.port.Stream(protoRaft(id))
 		g, err := raftnode.Open(cfg)
 		if err != nil {
 			return err

@@ -23,7 +23,6 @@ import (
 	"hive/node/console"
 	"hive/node/operator"
 	"hive/node/peer"
-	"hive/raftnode"
 	"hive/s3"
 	"hive/s3/replicate"
 	"hive/service/autoscaling"
@@ -72,7 +71,6 @@ func Run(ctx context.Context, opts Options) error {
 	err := runStages(ctx, n.log, []stage{
 		// Everything else communicates through the port, so it ends last.
 		{"cluster port", func(ctx context.Context) error { return n.port.Run(ctx, n.traces.Handler(n.peerHandler())) }},
-		{"heartbeats", func(ctx context.Context) error { return n.heart.Run(ctx) }},
 		// Every later stage may propose, so Raft ends after them.
 		{"raft", n.runGroups},
 		// Gossip announces the node's departure while Raft still runs, so that the other nodes learn of it in time.
@@ -164,7 +162,6 @@ type Node struct {
 
 	// The cluster.
 	port       *peer.Port
-	heart      *raftnode.Heart
 	groups     []*group // control first, then index-0, index-1, …
 	control    *group
 	members    fsm.Kept[[]fsm.Member] // of control

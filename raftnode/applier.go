@@ -68,8 +68,7 @@ type applier struct {
 	// restoring is called when a snapshot has been received, before it becomes the state.
 	restoring func() error
 	run       uint64
-	notice    chan struct{} // has room for one: entries were applied
-	moved     signal        // fires when entries have come by
+	moved     signal // fires when entries have come by
 
 	// applying is held from before entries are applied until their proposals are answered.
 	applying sync.Mutex
@@ -90,7 +89,7 @@ func newApplier(m *fsm.Machine, fail func(error)) (*applier, error) {
 	}
 	a := &applier{
 		machine: m, fail: fail, run: binary.BigEndian.Uint64(run[:]),
-		notice: make(chan struct{}, 1), pending: make(map[proposalID]*proposal),
+		pending: make(map[proposalID]*proposal),
 	}
 	a.moved.init()
 	return a, nil
@@ -160,10 +159,6 @@ func (a *applier) apply(entries []*raft.Log) []any {
 	a.resolve(ids, answers)
 	a.last.Store(entries[len(entries)-1])
 	a.moved.fire()
-	select {
-	case a.notice <- struct{}{}:
-	default:
-	}
 	return answers
 }
 

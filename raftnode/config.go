@@ -28,8 +28,6 @@ type Config struct {
 	Dial func(ctx context.Context, node fsm.NodeID, group fsm.GroupID) (net.Conn, error)
 	// Listener gives the raw connections of other nodes for this group; they are authenticated. Run closes it.
 	Listener net.Listener
-	// Heart carries the heartbeats of this group with those of others; nil lets each go alone.
-	Heart *Heart
 	// HTTP reaches other nodes' Handlers at https://<node-id>/raft/<group>/.
 	HTTP *http.Client
 	// Alive tells whether a node seems alive, for what a change does to quorum. A leader also knows whom it
@@ -55,8 +53,7 @@ type Timing struct {
 	Heartbeat time.Duration
 	// Lease is how long a leader goes on without reaching a majority.
 	Lease time.Duration
-	// Commit is how often an idle leader repeats the commit index to a node that does not say which one it knows; a commit is
-	// also told at once.
+	// Commit is raft's CommitTimeout: how often an idle leader repeats the commit index and retries replication.
 	Commit time.Duration
 	// RPC is the deadline of one request between nodes; a follower's disk lies within it.
 	RPC time.Duration
@@ -91,7 +88,7 @@ func (c *Config) defaults() {
 	}
 	set(&c.Timing.Heartbeat, 600*time.Millisecond)
 	set(&c.Timing.Lease, c.Timing.Heartbeat)
-	set(&c.Timing.Commit, time.Second)
+	set(&c.Timing.Commit, raft.DefaultConfig().CommitTimeout)
 	set(&c.Timing.RPC, 5*time.Second)
 	set(&c.Timing.Disk, 2*time.Second)
 	set(&c.Snapshots.Interval, 30*time.Second)
@@ -122,13 +119,6 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// beatEvery is how often a leader sends heartbeats: three in the time that a follower waits at least, and that a leader goes on
-// without a majority.
-func (c *Config) beatEvery() time.Duration { return min(c.Timing.Heartbeat, c.Timing.Lease) / 3 }
-
-// raftRepeats is how often raft itself repeats the commit index to each follower of an idle group. It need not: see notice.go.
-const raftRepeats = time.Minute
-
 // maxBatch is how many entries go into one append, one message and one transaction.
 const maxBatch = 128
 
@@ -136,7 +126,7 @@ func (c *Config) raft() *raft.Config {
 	return &raft.Config{
 		ProtocolVersion: raft.ProtocolVersionMax, LocalID: raft.ServerID(c.Node),
 		HeartbeatTimeout: c.Timing.Heartbeat, ElectionTimeout: c.Timing.Heartbeat,
-		LeaderLeaseTimeout: c.Timing.Lease, CommitTimeout: raftRepeats,
+		LeaderLeaseTimeout: c.Timing.Lease, CommitTimeout: c.Timing.Commit,
 		MaxAppendEntries: maxBatch, BatchApplyCh: true,
 		SnapshotInterval: c.Snapshots.Interval, SnapshotThreshold: c.Snapshots.Threshold,
 		TrailingLogs: c.Snapshots.Trailing, NoSnapshotRestoreOnStart: true,

@@ -53,10 +53,6 @@ func about(msg string, args []any) string {
 	return msg
 }
 
-// earlyNotice is what a follower says when the notice of a commit (notice.go) arrives before the entry. In a busy group that
-// happens all the time to the slowest follower.
-const earlyNotice = "raft: failed to get previous log"
-
 // Log is hclog's: args are pairs of key and value.
 func (l *hclogger) Log(level hclog.Level, msg string, args ...any) {
 	for i, arg := range args {
@@ -69,11 +65,7 @@ func (l *hclogger) Log(level hclog.Level, msg string, args ...any) {
 	case hclog.Trace, hclog.Debug, hclog.Info:
 		l.log.Debug(msg, args...)
 	case hclog.Warn:
-		if msg == earlyNotice {
-			l.log.Debug(msg, args...)
-		} else {
-			l.log.Info(msg, args...)
-		}
+		l.log.Info(msg, args...)
 	case hclog.Error:
 		if l.once.first(about(msg, args)) {
 			l.log.Warn(msg, args...)

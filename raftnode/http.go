@@ -187,7 +187,7 @@ func (g *Group) servePropose(r *http.Request, l *live, body []byte) (any, error)
 		}
 		resp.Verdicts[i] = v.wire()
 	}
-	g.tellNow(l, req.Node)
+	l.notifier.announce(req.Node)
 	return resp, nil
 }
 
@@ -198,7 +198,7 @@ func (g *Group) serveRead(r *http.Request, l *live, body []byte) (any, error) {
 	}
 	g.lease.give(req.Node)
 	answer, err := serveRound(r, l, l.lead)
-	g.tellNow(l, req.Node)
+	l.notifier.announce(req.Node)
 	return answer, err
 }
 

@@ -121,7 +121,7 @@ func (g *Group) everywhere(ctx context.Context, l *live) (readPoint, error) {
 		}
 		if node != g.cfg.Node && time.Now().Before(until) {
 			all.Go(func() { g.raiseAt(ctx, node, at.index, until) })
-			g.tellNow(l, node)
+			l.notifier.announce(node)
 		}
 	}
 	all.Wait()

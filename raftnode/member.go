@@ -85,7 +85,7 @@ func (g *Group) members(l *live, conf Configuration) []Member {
 }
 
 func (g *Group) alive(l *live, node fsm.NodeID) bool {
-	if _, unwell := l.unwell.Load(node); unwell {
+	if _, unreachable := l.unreachable.Load(node); unreachable {
 		return false
 	}
 	return g.cfg.Alive == nil || g.cfg.Alive(node)

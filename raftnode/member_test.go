@@ -89,7 +89,7 @@ func TestDeadNodeIsRemovedAndJoinsAgain(t *testing.T) {
 	if err := lead.RemoveServer(ctx, dead.id); err != nil {
 		t.Fatal(err)
 	}
-	if !lead.live.allAnswer() {
+	if _, waits := lead.live.unreachable.Load(dead.id); waits {
 		t.Error("the leader still waits for a node that is no member")
 	}
 	r.start(dead.id, filepath.Join(t.TempDir(), "empty"), "boot")

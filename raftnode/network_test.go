@@ -212,7 +212,7 @@ func (n *network) listen() (net.Listener, error) { return net.Listen("tcp", n.ho
 
 // unpublish makes a node one that nobody reaches.
 func (n *network) unpublish(node fsm.NodeID) {
-	for _, what := range []string{"raw", "heart", "api"} {
+	for _, what := range []string{"raw", "api"} {
 		n.publish(node, what, "")
 	}
 }

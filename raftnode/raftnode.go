@@ -62,8 +62,9 @@ type live struct {
 	trans *transport
 	wg    sync.WaitGroup // goroutines that Run waits for
 
-	reign  atomic.Pointer[reign] // the latest term in which this node could answer reads
-	unwell sync.Map              // fsm.NodeID -> struct{}: whom the leader's heartbeats do not reach
+	reign       atomic.Pointer[reign] // the latest term in which this node could answer reads
+	unreachable sync.Map              // fsm.NodeID -> struct{}: whom the leader's heartbeats do not reach
+	reached     signal                // fires when a node leaves unreachable
 
 	hearing hearing
 	settled chan struct{} // closed when the node may vote and show its state: see hearAll
@@ -75,9 +76,8 @@ type live struct {
 	tellAll  *rounds       // proposals that every node must know of, while this node leads
 	askTell  *rounds       // the same while another does
 	changing chan struct{} // has room for one: a change of membership is being made
-	told     perNode       // commit notices on their way
-	lags     lags
-	beats    perNode // heartbeats on their way, for strong reads
+	probes   perNode       // in flight, for strong reads
+	notifier notifier
 }
 
 // reign is a term that this node leads, since when at the latest, and the index of its barrier: everything before is applied.
@@ -175,7 +175,9 @@ func (g *Group) start(ctx context.Context, conns *streams) (*live, error) {
 	l.trans = newTransport(conns, g, l)
 	l.wg.Go(func() { l.trans.receive(ctx) })
 	l.reign.Store(&reign{})
-	l.told.limit, l.beats.limit = 1, 2
+	l.reached.init()
+	l.probes.limit = 2
+	l.notifier = notifier{self: g.cfg.Node, live: l, followers: make(map[fsm.NodeID]progress)}
 	l.outbox = newOutbox(g)
 	l.lead = newRounds(func(ctx context.Context) (readPoint, error) { return g.confirm(ctx, l) })
 	l.ask = newRounds(func(ctx context.Context) (readPoint, error) { return g.askLeader(ctx, l) })
@@ -203,12 +205,9 @@ func (g *Group) start(ctx context.Context, conns *streams) (*live, error) {
 		return false
 	}))
 	close(g.started)
-	if l.trans.raft = l.raft; g.cfg.Heart != nil {
-		g.cfg.Heart.join(l.trans)
-	}
 	for _, loop := range []func(*live){
-		g.followLeadership, g.beatTogether, l.outbox.run, l.lead.run, l.ask.run, l.tellAll.run, l.askTell.run, g.tellCommits, g.becomeReady,
-		g.hearAll, g.keepMarks, g.mendState, g.moveEntries, g.spaceSnapshots,
+		g.followLeadership, l.outbox.run, l.lead.run, l.ask.run, l.tellAll.run, l.askTell.run, g.announceCommits,
+		g.becomeReady, g.hearAll, g.keepMarks, g.mendState, g.moveEntries, g.spaceSnapshots,
 	} {
 		l.wg.Go(func() { loop(l) })
 	}
@@ -220,7 +219,7 @@ func (g *Group) observe(l *live, data any) {
 	case raft.LeaderObservation, raft.RaftState:
 		g.leaders.fire()
 	case raft.PeerObservation:
-		l.unwell.Delete(fsm.NodeID(o.Peer.ID))
+		l.markReachable(fsm.NodeID(o.Peer.ID))
 	}
 }
 
@@ -257,7 +256,8 @@ func (g *Group) followLeadership(l *live) {
 }
 
 func (g *Group) takeOver(l *live, term uint64) bool {
-	l.unwell.Clear()
+	l.unreachable.Clear()
+	l.reached.fire()
 	since := time.Now()
 	if now, leads := leadingTerm(l.raft); !leads || now != term {
 		return false

@@ -187,13 +187,13 @@ func (g *Group) askVoters(ctx context.Context, l *live, term uint64) error {
 			answers <- true
 			continue
 		}
-		if !l.beats.claim(node) {
+		if !l.probes.claim(node) {
 			answers <- false // the last ones hang
 			continue
 		}
 		l.wg.Go(func() {
-			defer l.beats.release(node)
-			answers <- l.beat(g.cfg.Node, node, term)
+			defer l.probes.release(node)
+			answers <- l.probe(g.cfg.Node, node, term)
 		})
 	}
 	timeout := time.NewTimer(g.cfg.Timing.Lease)
@@ -216,17 +216,18 @@ func (g *Group) askVoters(ctx context.Context, l *live, term uint64) error {
 	return fmt.Errorf("%w: no majority answers", errNotLeader)
 }
 
-// beat sends a voter a heartbeat of term and tells whether it follows. It is one that raft might have sent.
-func (l *live) beat(self, to fsm.NodeID, term uint64) bool {
-	//lint:ignore SA1019 raft itself fills Leader in, for nodes of its protocol before 3
-	req := raft.AppendEntriesRequest{RPCHeader: header(self), Term: term, Leader: []byte(self)}
+// probe reports whether a voter still follows this node in term.
+func (l *live) probe(self, to fsm.NodeID, term uint64) bool {
 	var resp raft.AppendEntriesResponse
-	err := l.trans.send(raft.ServerID(to), raft.ServerAddress(to), &req, &resp)
+	err := l.trans.send(to, emptyAppend(self, term), &resp)
 	return err == nil && resp.Success && resp.Term == term
 }
 
-func header(self fsm.NodeID) raft.RPCHeader {
-	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: []byte(self)}
+// emptyAppend returns the request that raft sends as a heartbeat.
+func emptyAppend(self fsm.NodeID, term uint64) *raft.AppendEntriesRequest {
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: []byte(self)}
+	//lint:ignore SA1019 raft itself fills Leader in, for nodes of its protocol before 3
+	return &raft.AppendEntriesRequest{RPCHeader: header, Term: term, Leader: []byte(self)}
 }
 
 // readRequest says who asks, for it has a lease when it is answered.

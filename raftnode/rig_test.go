@@ -28,7 +28,6 @@ type member struct {
 	boot   string
 	server *http.Server
 	gone   *atomic.Bool // it was killed: it reaches nobody
-	stop   func()       // ends its Heart
 	done   chan error   // Run's answer
 }
 
@@ -39,8 +38,6 @@ type rig struct {
 	class fsm.Class
 	tune  func(*Config)
 	serve func(http.Handler) http.Handler // changes what nodes answer, if set
-	// heartless are nodes of a version without a Heart.
-	heartless func(fsm.NodeID) bool
 
 	mu    sync.Mutex // guards nodes
 	nodes map[fsm.NodeID]*member
@@ -93,21 +90,14 @@ func (r *rig) open(id fsm.NodeID, dir, boot string) (*member, error) {
 		}},
 		Log: testLog(r.t, id),
 	}
-	stop := func() {}
-	if r.heartless == nil || !r.heartless(id) {
-		if cfg.Heart, stop, err = r.heart(id, dial); err != nil {
-			return nil, err
-		}
-	}
 	if r.tune != nil {
 		r.tune(&cfg)
 	}
 	g, err := Open(cfg)
 	if err != nil {
-		stop()
 		return nil, errors.Join(err, raw.Close(), api.Close())
 	}
-	m := &member{Group: g, id: id, dir: cfg.Dir, boot: boot, gone: gone, stop: stop, done: make(chan error, 1)}
+	m := &member{Group: g, id: id, dir: cfg.Dir, boot: boot, gone: gone, done: make(chan error, 1)}
 	m.server = &http.Server{Handler: g.Handler()}
 	if r.serve != nil {
 		m.server.Handler = r.serve(m.server.Handler)
@@ -116,28 +106,6 @@ func (r *rig) open(id fsm.NodeID, dir, boot string) (*member, error) {
 	r.net.publish(id, "raw", raw.Addr().String())
 	r.net.publish(id, "api", api.Addr().String())
 	return m, nil
-}
-
-// heart is a running Heart of a node, and what ends it.
-func (r *rig) heart(id fsm.NodeID, dial func(context.Context, fsm.NodeID, string) (net.Conn, error)) (*Heart, func(), error) {
-	l, err := r.net.listen()
-	if err != nil {
-		return nil, nil, err
-	}
-	h := NewHeart(HeartConfig{
-		Node: id, Listener: l, Log: testLog(r.t, id),
-		Dial: func(ctx context.Context, to fsm.NodeID) (net.Conn, error) { return dial(ctx, to, "heart") },
-	})
-	r.net.publish(id, "heart", l.Addr().String())
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- h.Run(ctx) }()
-	return h, func() {
-		cancel()
-		if err := <-done; err != nil {
-			r.t.Error(err)
-		}
-	}, nil
 }
 
 func (r *rig) run(m *member) {
@@ -222,7 +190,6 @@ func (r *rig) kill(m *member) (dir string) {
 	go func() {
 		m.Close()
 		<-m.done
-		m.stop()
 	}()
 	return dir
 }
@@ -261,7 +228,6 @@ func (r *rig) forget(m *member) {
 	delete(r.nodes, m.id)
 	r.net.unpublish(m.id)
 	m.server.Close()
-	m.stop()
 }
 
 // stop ends a node in order.
@@ -278,7 +244,6 @@ func (r *rig) stop(m *member) {
 	}
 	r.net.unpublish(m.id)
 	m.server.Close()
-	m.stop()
 }
 
 func (r *rig) members() []*member {
@@ -456,4 +421,15 @@ func ids(nodes []*member) []fsm.NodeID {
 		out = append(out, m.id)
 	}
 	return out
+}
+
+func eventually(ctx context.Context, t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	for !ok() {
+		select {
+		case <-time.After(2 * time.Millisecond):
+		case <-ctx.Done():
+			t.Fatalf("%s: not so after all this time", what)
+		}
+	}
 }

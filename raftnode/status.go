@@ -115,7 +115,7 @@ func (g *Group) status(l *live) Status {
 		if m.Suffrage == Voter {
 			s.Voters++
 		}
-		if _, unwell := l.unwell.Load(m.Node); unwell && s.State == raft.Leader.String() {
+		if _, unreachable := l.unreachable.Load(m.Node); unreachable && s.State == raft.Leader.String() {
 			s.Unwell = append(s.Unwell, m.Node)
 		}
 	}

@@ -417,19 +417,6 @@ func (g *termGate) hold(term uint64, fn func()) bool {
 	return true
 }
 
-// tryHold is hold, unless it would have to wait for the disk: then free is false.
-func (g *termGate) tryHold(term uint64, fn func()) (free, current bool) {
-	if !g.mu.TryRLock() {
-		return false, false
-	}
-	defer g.mu.RUnlock()
-	if g.term.Load() != term {
-		return true, false
-	}
-	fn()
-	return true, true
-}
-
 // contain runs fn, which calls raft, in a goroutine that a failing store may end and raft may panic in.
 func (s *logStore) contain(fn func() error) (err error) {
 	done := make(chan error, 1)

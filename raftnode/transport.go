@@ -99,45 +99,25 @@ func (a nodeAddr) String() string  { return string(a) }
 // Addr is this node's id, by which the others dial it.
 func (s *streams) Addr() net.Addr { return nodeAddr(s.cfg.Node) }
 
-// transport is raft's network transport with four additions. Heartbeats are held by the term gate, and go together with those of
-// other groups (heart.go). While the node's disk hangs, nothing is sent that would keep or win leadership. What the others have
-// on disk is noted, and nothing is exchanged with a member that has not told its own mark (mark.go).
+// transport wraps raft's network transport. Heartbeats pass the term gate. While the node's disk hangs, it sends
+// nothing that would keep or win leadership. It records what the other members have on disk, and exchanges nothing
+// with a member that has not reported its own mark (mark.go).
 type transport struct {
 	*raft.NetworkTransport
-	group    fsm.GroupID
-	heart    *Heart        // nil when each heartbeat goes alone
-	every    time.Duration // between two heartbeats
-	ordinary time.Duration // Timing.Heartbeat
-	patience time.Duration // of a request
-	raft     *raft.Raft    // set before the transport joins the heart
-	handle   func(raft.RPC)
-	// follows is told after each heartbeat which entry the node knows to be committed, or unknownCommit.
-	follows func(node fsm.NodeID, commit uint64)
-	// beaten is told after each heartbeat whether it has reached the node.
-	beaten   func(node fsm.NodeID, reached bool)
-	ending   sync.Once
-	closed   chan struct{}
-	terms    *termGate
-	disk     *disk
-	marks    *marks
-	lags     *lags
-	hearing  *hearing
-	settled  <-chan struct{}
-	tasks    *sync.WaitGroup
+	group    *Group
+	live     *live
 	received chan raft.RPC
 }
 
 func newTransport(s *streams, g *Group, l *live) *transport {
 	return &transport{
-		follows: func(node fsm.NodeID, commit uint64) { g.follows(l, node, commit) },
-		beaten:  func(node fsm.NodeID, reached bool) { g.beaten(l, node, reached) },
-		group:   s.cfg.Group, heart: s.cfg.Heart, every: s.cfg.beatEvery(), ordinary: s.cfg.Timing.Heartbeat, patience: s.cfg.Timing.RPC, closed: make(chan struct{}),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: s, MaxPool: maxPool, Timeout: s.cfg.Timing.RPC, Logger: newHclog(s.cfg.Log),
 			MsgpackUseNewTimeFormat: true,
+			// No pipeline: it would bypass AppendEntries below, and leave the rest of a burst to CommitTimeout.
+			MaxRPCsInFlight: 1,
 		}),
-		terms: &g.store.terms, disk: g.disk, marks: g.marks, lags: &l.lags, hearing: &l.hearing, settled: l.settled,
-		tasks: &l.wg, received: make(chan raft.RPC),
+		group: g, live: l, received: make(chan raft.RPC),
 	}
 }
 
@@ -150,52 +130,16 @@ var (
 // leader learns of its successor, and a new one is learned of, by the next AppendEntries, which goes
 // through raft's main goroutine.
 func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
-	t.handle = handle
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		beat, ok := rpc.Command.(*raft.AppendEntriesRequest)
 		if !ok {
 			rpc.Respond(nil, errOtherTerm)
-		} else if err := t.hearing.of(fsm.NodeID(beat.ID)); err != nil {
+		} else if err := t.live.hearing.of(fsm.NodeID(beat.ID)); err != nil {
 			rpc.Respond(nil, err)
-		} else if !t.terms.hold(beat.Term, func() { handle(rpc) }) {
+		} else if !t.group.store.terms.hold(beat.Term, func() { handle(rpc) }) {
 			rpc.Respond(nil, errOtherTerm)
 		}
 	})
-}
-
-// hear is a heartbeat that came with those of other groups. It never waits, so that they do not either: one that would have to
-// is sent again, alone.
-func (t *transport) hear(from fsm.NodeID, term uint64) heard {
-	alone := heard{outcome: outcomeAlone}
-	if !t.hearing.heard(from) {
-		return alone
-	}
-	answer := make(chan raft.RPCResponse, 1)
-	//lint:ignore SA1019 raft itself fills Leader in, for nodes of its protocol before 3
-	req := &raft.AppendEntriesRequest{RPCHeader: header(from), Term: term, Leader: []byte(from)}
-	free, current := t.terms.tryHold(term, func() { t.handle(raft.RPC{Command: req, RespChan: answer}) })
-	if !free {
-		return alone
-	}
-	if !current {
-		return heard{outcome: outcomeOtherTerm}
-	}
-	select {
-	case a := <-answer:
-		if resp, ok := a.Response.(*raft.AppendEntriesResponse); ok && a.Error == nil {
-			return heard{outcomeTaken, *resp, t.raft.CommitIndex()}
-		}
-	default: // raft is being shut down
-	}
-	return alone
-}
-
-// mayBeat tells why a heartbeat must not be sent now, though it could when raft asked for it.
-func (t *transport) mayBeat() error {
-	if t.raft.State() != raft.Leader {
-		return errNotLeader
-	}
-	return t.disk.trouble()
 }
 
 // isOtherTerm recognizes errOtherTerm also when raft's transport has carried it, as text. A node that has just joined answers it to
@@ -207,15 +151,6 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return req.Term != 0 && req.PrevLogEntry == 0 && req.PrevLogTerm == 0 && len(req.Entries) == 0 && req.LeaderCommitIndex == 0
 }
 
-// Close ends what is on its way.
-func (t *transport) Close() error {
-	t.ending.Do(func() { close(t.closed) })
-	if t.heart != nil {
-		t.heart.leave(t)
-	}
-	return t.NetworkTransport.Close()
-}
-
 // Consumer gives raft what the others send.
 func (t *transport) Consumer() <-chan raft.RPC { return t.received }
 
@@ -225,10 +160,10 @@ func (t *transport) receive(ctx context.Context) {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
-			if t.hearing.heard(senderOf(rpc.Command)) {
+			if t.live.hearing.heard(senderOf(rpc.Command)) {
 				t.pass(ctx, rpc)
 			} else {
-				t.tasks.Go(func() { t.pass(ctx, rpc) })
+				t.live.wg.Go(func() { t.pass(ctx, rpc) })
 			}
 		case <-ctx.Done():
 			return
@@ -262,18 +197,18 @@ func senderOf(command any) fsm.NodeID {
 // before it sends them, and a candidate its term.
 func (t *transport) take(command any) error {
 	from := senderOf(command)
-	if err := t.hearing.of(from); err != nil {
+	if err := t.live.hearing.of(from); err != nil {
 		return err
 	}
 	switch c := command.(type) {
 	case *raft.AppendEntriesRequest:
-		t.marks.raise(from, markOf(c))
+		t.group.marks.raise(from, markOf(c))
 		return t.maySettle()
 	case *raft.InstallSnapshotRequest:
-		t.marks.raise(from, mark{c.Term, c.LastLogIndex})
+		t.group.marks.raise(from, mark{c.Term, c.LastLogIndex})
 		return t.maySettle()
 	case *raft.RequestVoteRequest:
-		t.marks.raise(from, mark{Term: c.Term})
+		t.group.marks.raise(from, mark{Term: c.Term})
 		return t.maySettle()
 	case *raft.RequestPreVoteRequest: // its term is not on disk
 		return t.maySettle()
@@ -293,7 +228,7 @@ func markOf(req *raft.AppendEntriesRequest) mark {
 // copy, the others would remember of it what the right directory does not have.
 func (t *transport) maySettle() error {
 	select {
-	case <-t.settled:
+	case <-t.live.settled:
 		return nil
 	default:
 		return errUnsettled
@@ -301,102 +236,73 @@ func (t *transport) maySettle() error {
 }
 
 func (t *transport) maySend(to raft.ServerID) error {
-	if err := t.disk.trouble(); err != nil {
+	if err := t.group.disk.trouble(); err != nil {
 		return err
 	}
-	return t.hearing.of(fsm.NodeID(to))
+	return t.live.hearing.of(fsm.NodeID(to))
 }
 
-// AppendEntries is raft's: entries and heartbeats.
-func (t *transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if !isHeartbeat(req) {
-		return t.replicated(id, t.send(id, to, req, resp))
-	}
-	err := t.beat(id, to, req, resp)
-	t.beaten(fsm.NodeID(id), err == nil || isOtherTerm(err))
-	return err
-}
-
-// replicated passes on the result of sending entries or a snapshot. raft gives up after a failure, so the leader must know of it.
-func (t *transport) replicated(id raft.ServerID, err error) error {
-	t.lags.sent(fsm.NodeID(id), err == nil)
-	return err
-}
-
-func (t *transport) beat(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// AppendEntries implements raft.Transport.
+func (t *transport) AppendEntries(
+	id raft.ServerID, _ raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	node := fsm.NodeID(id)
-	if t.heart != nil {
-		if err := t.maySend(id); err != nil {
-			return err
-		}
-		answer, err := t.heart.exchange(&beat{to: node, of: t, term: req.Term, every: t.every, done: make(chan struct{})})
-		if err == nil {
-			if *resp = answer.resp; resp.Success {
-				t.marks.raise(node, markOf(req))
-				t.follows(node, answer.commit)
-			}
-			return nil
-		}
-		if errors.Is(err, errOtherTerm) { // it learns the term from a notice
-			t.follows(node, 0)
-		}
-		if !errors.Is(err, errAlone) {
-			return err
-		}
-	}
-	err := t.send(id, to, req, resp)
-	t.follows(node, unknownCommit) // also when it has refused: it may not know the term yet
-	return err
-}
-
-// send sends at once.
-func (t *transport) send(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if err := t.maySend(id); err != nil {
+	if isHeartbeat(req) {
+		err := t.send(node, req, resp)
+		t.group.recordHeartbeat(t.live, node, err == nil || isOtherTerm(err))
 		return err
 	}
-	err := t.NetworkTransport.AppendEntries(id, to, req, resp)
+	if err := t.group.awaitReachable(t.live, node, req.Term); err != nil {
+		return err
+	}
+	err := t.send(node, req, resp)
 	if err == nil && resp.Success {
-		t.marks.raise(fsm.NodeID(id), markOf(req))
+		t.live.notifier.acknowledged(node, req)
 	}
 	return err
 }
 
-// InstallSnapshot is raft's.
+func (t *transport) send(node fsm.NodeID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if err := t.maySend(raft.ServerID(node)); err != nil {
+		return err
+	}
+	err := t.NetworkTransport.AppendEntries(raft.ServerID(node), raft.ServerAddress(node), req, resp)
+	if err == nil && resp.Success {
+		t.group.marks.raise(node, markOf(req))
+	}
+	return err
+}
+
+// InstallSnapshot implements raft.Transport.
 func (t *transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	if err := t.maySend(id); err != nil {
-		return t.replicated(id, err)
+		return err
 	}
 	err := t.NetworkTransport.InstallSnapshot(id, to, req, resp, data)
 	if err == nil && resp.Success {
-		t.marks.raise(fsm.NodeID(id), mark{req.Term, req.LastLogIndex})
+		t.group.marks.raise(fsm.NodeID(id), mark{req.Term, req.LastLogIndex})
 	}
-	return t.replicated(id, err)
+	return err
 }
 
-// RequestVote is raft's.
+// RequestVote implements raft.Transport.
 func (t *transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if err := errors.Join(t.maySend(id), t.maySettle()); err != nil {
 		return err
 	}
 	err := t.NetworkTransport.RequestVote(id, to, req, resp)
 	if err == nil && resp.Granted {
-		t.marks.raise(fsm.NodeID(id), mark{Term: req.Term})
+		t.group.marks.raise(fsm.NodeID(id), mark{Term: req.Term})
 	}
 	return err
 }
 
-// RequestPreVote is raft's.
+// RequestPreVote implements raft.Transport.
 func (t *transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if err := errors.Join(t.maySend(id), t.maySettle()); err != nil {
 		return err
 	}
 	return t.NetworkTransport.RequestPreVote(id, to, req, resp)
-}
-
-// AppendEntriesPipeline is refused. raft's pipeline sends one batch each time it is woken, and leaves the rest of a burst to its
-// CommitTimeout. Without it raft sends until the follower has everything.
-func (t *transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
-	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
 // maxPool is how many idle connections are kept to a node: entries, heartbeats, votes, probes and commit notices.

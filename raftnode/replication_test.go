@@ -11,8 +11,6 @@ import (
 	"hive/internal/vfs"
 )
 
-// Both tests end their proposals' contexts before raft's own timer would send anything.
-
 func TestABurstOfManyBatchesIsReplicatedToItsEnd(t *testing.T) {
 	t.Parallel()
 	var slow atomic.Bool
@@ -30,7 +28,7 @@ func TestABurstOfManyBatchesIsReplicatedToItsEnd(t *testing.T) {
 	lead := r.form(2)[0] // of two followers, the one that falls behind would be noticed
 	release := sync.OnceFunc(func() { close(goOn) })
 	t.Cleanup(release)
-	ctx := testContext(t, raftRepeats-10*time.Second)
+	ctx := testContext(t, 50*time.Second)
 	if err := lead.Propose(ctx, set("first", 1)); err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +58,7 @@ func TestEntriesThatNoFollowerReceivedAreSentAgain(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, func(c *Config) { c.Timing = Timing{Heartbeat: 2 * time.Second, Disk: time.Hour} })
 	lead := r.form(3)[0]
-	ctx := testContext(t, raftRepeats-10*time.Second)
+	ctx := testContext(t, 50*time.Second)
 	if err := lead.Propose(ctx, set("first", 1)); err != nil {
 		t.Fatal(err)
 	}
