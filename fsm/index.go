@@ -144,7 +144,7 @@ func (v *View) listed(index, value string) iter.Seq[string] {
 		}
 		prefix := value + "\x00"
 		c := pages{bucket.Cursor(), v, index}
-		for k, raw := c.seek([]byte(prefix)); k != nil; k, raw = c.after(k, raw) {
+		for k, raw := c.seek([]byte(prefix)); k != nil; k, raw = c.after(k) {
 			c.whole(k, raw)
 			rest, in := strings.CutPrefix(string(k), prefix)
 			if !in || !yield(rest) {

@@ -3,7 +3,6 @@ package fsm
 import (
 	"bytes"
 	"fmt"
-	"unsafe"
 
 	"go.etcd.io/bbolt"
 )
@@ -13,13 +12,13 @@ import (
 //
 //	  - Panics are caught around calls of bbolt alone, so that a caller's own panic is not mistaken for damage. Memory faults
 //	    (a truncated file, a disk that cannot read) become panics because the Machine calls debug.SetPanicOnFault.
-//	  - A record counts as missing only if its two neighbours are whole, in order, and adjacent in the page. The same holds
+//	  - A record counts as missing only if its two neighbours are intact and in order. The same holds
 //	    for the ends of a scan. A table that existed must exist.
 //	  - Each snapshot and each digest compares all records with the count and the sum in the header (dump).
 //
-// Reads do not detect a branch page that is whole but names wrong pages. If it omits pages or names another page of its
-// table, records stay hidden until the next snapshot. If it leads back to itself, the process ends, and the next start
-// builds the state again.
+// Reads do not detect a page whose element count is too low, or a branch page that names another page of its table.
+// The records stay hidden until the next snapshot, digest or start. If a branch page leads back to itself, the process
+// exits, and the next start rebuilds the state.
 
 // unreadable turns a panic of bbolt into corruptState. It is deferred around calls of bbolt.
 func unreadable() {
@@ -102,7 +101,7 @@ func (p pages) seek(key []byte) (k, v []byte) {
 }
 
 // find returns the first record at or after key. If the record has another key, find checks that it and its
-// predecessor are whole and adjacent, so that no record between them is missing. The cursor is then at a neighbour.
+// predecessor are intact and in order. The cursor is then at a neighbour.
 func (p pages) find(key []byte) (k, v []byte) {
 	defer unreadable()
 	k, v = p.Seek(key)
@@ -126,7 +125,6 @@ func (p pages) find(key []byte) (k, v []byte) {
 	}
 	p.whole(before, value)
 	p.inOrder(before, key)
-	p.complete(value, k)
 	return k, v
 }
 
@@ -163,25 +161,6 @@ func (p pages) inOrder(k, next []byte) {
 	}
 }
 
-// complete panics when a record is missing between a value and the next key. bbolt writes the records of a page one
-// after the other and fills the rest with zeros. So the next key directly follows the value, or only zeros do.
-func (p pages) complete(value, next []byte) {
-	if len(value) == 0 || p.view.tx.Writable() || p.Bucket().Root() == 0 {
-		return // at the beginning of the table, in memory, or in another page
-	}
-	end := unsafe.Add(unsafe.Pointer(unsafe.SliceData(value)), len(value))
-	if len(next) > 0 && end == unsafe.Pointer(unsafe.SliceData(next)) {
-		return
-	}
-	size := uintptr(p.view.tx.DB().Info().PageSize)
-	rest := min((size-uintptr(end)%size)%size, 8)
-	for _, b := range unsafe.Slice((*byte)(end), rest) {
-		if b != 0 {
-			panic(corruptState{fmt.Errorf("table %s lacks records", p.table)})
-		}
-	}
-}
-
 // whole panics when a record is damaged.
 func (p pages) whole(k, v []byte) {
 	if k == nil {
@@ -192,12 +171,11 @@ func (p pages) whole(k, v []byte) {
 	}
 }
 
-// after moves to the record after the present one, which is k and v.
-func (p pages) after(k, v []byte) (next, value []byte) {
+// after moves to the record after the present one, whose key is k.
+func (p pages) after(k []byte) (next, value []byte) {
 	defer unreadable()
 	next, value = p.Next()
 	p.inOrder(k, next)
-	p.complete(v, next)
 	return next, value
 }
 

@@ -92,7 +92,9 @@ func TestDamageUnderARunningNodeHidesNoRecord(t *testing.T) {
 			noticed++
 		}
 		if missing != "" {
-			late++
+			if at != 10 && at != 11 { // only the digest can detect a lower element count
+				late++
+			}
 			if _, _, err := m.Digest(); !errors.Is(err, ErrStateCorrupt) {
 				t.Errorf("seed %d, bit %#x of byte %d in page %d: %s is not found, and nothing notices", seed, bit, at, page, missing)
 			}

@@ -271,7 +271,7 @@ func (v *View) scan(table string, start, prefix []byte) iter.Seq2[[]byte, []byte
 			return
 		}
 		c := pages{bucket.Cursor(), v, table}
-		for k, raw := c.seek(start); k != nil; k, raw = c.after(k, raw) {
+		for k, raw := c.seek(start); k != nil; k, raw = c.after(k) {
 			if !bytes.HasPrefix(k, prefix) {
 				c.whole(k, raw)
 				return

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"unsafe"
 
 	"go.etcd.io/bbolt"
 )
@@ -141,15 +140,14 @@ func valueCRC(value []byte) uint32 {
 }
 
 func recordCRC(table string, key, body []byte) uint32 {
-	var lengths [8]byte
-	binary.BigEndian.PutUint32(lengths[:], uint32(len(table)))
-	binary.BigEndian.PutUint32(lengths[4:], uint32(len(key)))
-	// What crc32.Update gets is put on the heap. So the lengths are added here, and the table's name is not copied.
+	head := make([]byte, 0, 64)
+	head = binary.BigEndian.AppendUint32(head, uint32(len(table)))
+	head = binary.BigEndian.AppendUint32(head, uint32(len(key)))
+	// Passing head to crc32.Update would cost a heap allocation for every record that is read.
 	sum := ^uint32(0)
-	for _, b := range lengths {
+	for _, b := range append(head, table...) {
 		sum = castagnoli[byte(sum)^b] ^ sum>>8
 	}
-	sum = crc32.Update(^sum, castagnoli, unsafe.Slice(unsafe.StringData(table), len(table)))
-	sum = crc32.Update(sum, castagnoli, key)
+	sum = crc32.Update(^sum, castagnoli, key)
 	return crc32.Update(sum, castagnoli, body)
 }
