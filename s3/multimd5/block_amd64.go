@@ -1,3 +1,5 @@
+//go:build !purego
+
 package multimd5
 
 import "golang.org/x/sys/cpu"

@@ -1,3 +1,5 @@
+//go:build !purego
+
 #include "textflag.h"
 #include "rounds_amd64.h"
 
