@@ -12,7 +12,6 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/internal/fastaes"
 	"hive/internal/seal"
 )
 
@@ -190,7 +189,7 @@ func (s *Service) encryptWith(customer []byte) (*encryption, error) {
 	if e.Key, err = box.Seal(e.key, customerUse); err != nil {
 		return nil, err
 	}
-	e.cipher, err = fastaes.NewGCM(e.key)
+	e.cipher, err = newGCM(e.key)
 	return e, err
 }
 

@@ -16,7 +16,6 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/internal/fastaes"
 )
 
 // cryptWish has the headers that ask for the encryption of a new object.
@@ -80,7 +79,7 @@ func (s *Service) encrypt(ctx context.Context, sc objectScope, w cryptWish) (*en
 	if err != nil {
 		return nil, err
 	}
-	e.cipher, err = fastaes.NewGCM(e.key)
+	e.cipher, err = newGCM(e.key)
 	return e, err
 }
 
@@ -129,7 +128,7 @@ func (s *Service) unlock(ctx context.Context, q question, a *answer, bytes bool)
 	case err != nil:
 		return err
 	}
-	a.cipher, err = fastaes.NewGCM(key)
+	a.cipher, err = newGCM(key)
 	return err
 }
 
@@ -157,7 +156,7 @@ func (s *Service) encryptPart(ctx context.Context, sc objectScope, u fsm.Upload,
 	case err != nil:
 		return nil, err
 	}
-	e.cipher, err = fastaes.NewGCM(e.key)
+	e.cipher, err = newGCM(e.key)
 	return e, err
 }
 

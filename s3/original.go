@@ -10,7 +10,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/internal/fastaes"
 )
 
 // Original is a version that has to be copied.
@@ -94,7 +93,7 @@ func (o *Original) Unlock(ctx context.Context, c *principal.Caller) error {
 		return errors.Join(ErrKeyRefused, err)
 	}
 	if err == nil {
-		o.answer.cipher, err = fastaes.NewGCM(key)
+		o.answer.cipher, err = newGCM(key)
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"crypto/aes"
 	"crypto/cipher"
 	"encoding/binary"
 	"errors"
@@ -23,6 +24,14 @@ const (
 
 // errAltered means that encrypted bytes are not those that were written with this key.
 var errAltered = errors.New("encrypted bytes do not open: they were altered, or their key is another one")
+
+func newGCM(key []byte) (cipher.AEAD, error) {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCM(block)
+}
 
 // sealing describes the encryption of one blob.
 type sealing struct {

@@ -4,10 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"os"
 	"testing"
 	"testing/iotest"
-
-	"hive/internal/fastaes"
 )
 
 // sealed encrypts data as the blob store gets it.
@@ -36,7 +35,7 @@ func open(b sealing, blob []byte, off, n int64) ([]byte, error) {
 
 func newSealing(t *testing.T, size int) (sealing, []byte) {
 	t.Helper()
-	c, err := fastaes.NewGCM(make([]byte, dataKeySize))
+	c, err := newGCM(make([]byte, dataKeySize))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,5 +93,19 @@ func TestAlteredBytesDoNotOpen(t *testing.T) {
 	r.from = io.NopCloser(bytes.NewReader(blob[:each+9]))
 	if _, err := r.WriteTo(io.Discard); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("a source that ends early: %v", err)
+	}
+}
+
+func TestEncryptedBlobsKeepTheReleasedFormat(t *testing.T) {
+	golden, err := os.ReadFile("testdata/sealed-0.2.0.bin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, data := newSealing(t, sealedChunk+3001)
+	if !bytes.Equal(sealed(t, b, data), golden) {
+		t.Error("the ciphertext differs from that of 0.2.0")
+	}
+	if got, err := open(b, golden, 0, b.size); err != nil || !bytes.Equal(got, data) {
+		t.Errorf("the ciphertext of 0.2.0 does not decrypt to the data: %v", err)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 
 	"hive/fsm"
-	"hive/internal/crc32c"
 )
 
 // A segment file, obj.0000124.bin, is a file header followed by records, each at a multiple of 8 bytes. Integers are
@@ -191,7 +190,7 @@ func blockSum(b []byte, i int) uint32 {
 }
 
 // checksum returns a block's CRC32C.
-func checksum(b []byte) uint32 { return crc32c.Sum(b) }
+func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
 // fileHeader is the header of a segment file.
 type fileHeader struct {

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
-
-	"hive/internal/crc32c"
 )
 
 // A segment file, 0000000124.log, is a header followed by records, each at a multiple of 8 bytes. Integers are little
@@ -58,7 +56,7 @@ const (
 // castagnoli returns the table of CRC32C. crc32 creates it once and then always returns the same one.
 func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 
-func sum(b []byte) uint32 { return crc32c.Sum(b) }
+func sum(b []byte) uint32 { return crc32.Checksum(b, castagnoli()) }
 
 // errNoRecord means that bytes are not the header of a record.
 var errNoRecord = errors.New("no record here")

@@ -20,7 +20,6 @@ import (
 	"syscall"
 	"time"
 
-	"hive/internal/fastaes"
 	"hive/test/rig"
 )
 
@@ -110,7 +109,7 @@ func (b *bench) limits(ctx context.Context) (bareRates, error) {
 
 // sealTime returns what the cipher takes for a MiB that goes from one node to another, at both ends together.
 func sealTime() (time.Duration, error) {
-	gcm, err := fastaes.NewGCM(noise(16))
+	gcm, err := relayCipher()
 	if err != nil {
 		return 0, err
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/aes"
 	"crypto/cipher"
 	"encoding/binary"
 	"errors"
@@ -16,7 +17,6 @@ import (
 	"syscall"
 
 	"hive/ebs/nbd"
-	"hive/internal/fastaes"
 )
 
 // The bare relay does the least that three encrypted copies take, to show what a host allows. Three processes overwrite a file each, as nbdkit
@@ -38,7 +38,13 @@ const (
 
 var relayNonce [12]byte
 
-func relayCipher() (cipher.AEAD, error) { return fastaes.NewGCM(make([]byte, 16)) }
+func relayCipher() (cipher.AEAD, error) {
+	block, err := aes.NewCipher(make([]byte, 16))
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCM(block)
+}
 
 // relay implements nbd.Device.
 type relay struct {
