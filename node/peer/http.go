@@ -5,8 +5,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -17,6 +19,7 @@ import (
 const (
 	dialTimeout = 3 * time.Second
 	bufferSize  = 64 << 10 // of a connection of the internal HTTP API, each way
+	maxDrain    = 8 << 20  // of a request body that its handler has not read
 )
 
 // Node is the member that sent a request of the internal HTTP API.
@@ -45,45 +48,59 @@ func (p *Port) authenticated(next http.Handler) http.Handler {
 			return
 		}
 		next.ServeHTTP(w, r)
+		// net/http closes a connection with over 256 KiB unread. The sender of a refused shard could then get a reset
+		// instead of the reason.
+		_, _ = io.CopyN(io.Discard, r.Body, maxDrain) // the server handles a broken body
+	})
+}
+
+// logPanics logs at error level what the server would log among its debug messages.
+func (p *Port) logPanics(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() {
+			cause := recover()
+			if cause == nil {
+				return
+			}
+			if cause != http.ErrAbortHandler { //nolint:errorlint // as net/http compares it
+				p.cfg.Log.Error("handler of the cluster port panicked", "cause", cause, "stack", string(debug.Stack()))
+			}
+			panic(http.ErrAbortHandler)
+		}()
+		next.ServeHTTP(w, r)
 	})
 }
 
 // Client speaks the internal HTTP API. The host of a URL is a node id: https://n-node1/path.
 func (p *Port) Client() *http.Client { return p.client }
 
-func (p *Port) newCalls() *calls {
-	return &calls{port: p, idle: map[fsm.NodeID][]*idleConn{}, plain: map[fsm.NodeID]time.Time{}, sweep: map[fsm.NodeID]*time.Timer{}, http: &http.Transport{
+// NewClient returns a client of the internal HTTP API for a process without a port. It keeps no connections.
+func NewClient(cfg Config) *http.Client {
+	transport := (&Port{cfg: cfg}).newTransport()
+	transport.DisableKeepAlives = true
+	return &http.Client{Transport: transport}
+}
+
+func (p *Port) newTransport() *http.Transport {
+	return &http.Transport{
 		DialTLSContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			host, _, err := net.SplitHostPort(addr)
 			if err != nil {
 				return nil, err
 			}
-			return p.dial(ctx, fsm.NodeID(host), ProtoHTTP)
+			return p.Dial(ctx, fsm.NodeID(host), ProtoHTTP)
 		},
 		MaxIdleConnsPerHost: 128,
 		IdleConnTimeout:     time.Minute,
 		WriteBufferSize:     bufferSize,
 		ReadBufferSize:      bufferSize,
 		DisableCompression:  true,
-	}}
+	}
 }
 
 // Dial opens a connection to node for proto. It is the node's certificate that is believed, not
 // the address at which it was found.
 func (p *Port) Dial(ctx context.Context, node fsm.NodeID, proto string) (net.Conn, error) {
-	return p.dial(ctx, node, proto+ownRecords, proto)
-}
-
-// ownRecords ends the ALPN of a connection that goes on as a Conn after its handshake. Nodes of versions without Conn know the
-// protocol without it, and go on with TLS.
-const ownRecords = "+records"
-
-func hasOwnRecords(proto string) bool {
-	return proto == protoCall || strings.HasSuffix(proto, ownRecords)
-}
-
-// dial offers protos in the order of preference. It returns a Conn if the chosen one has its own records.
-func (p *Port) dial(ctx context.Context, node fsm.NodeID, protos ...string) (net.Conn, error) {
 	addr, ok := p.cfg.Resolve(node)
 	if !ok {
 		return nil, fmt.Errorf("%s: %w", node, ErrUnknownNode)
@@ -95,27 +112,24 @@ func (p *Port) dial(ctx context.Context, node fsm.NodeID, protos ...string) (net
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", node, err)
 	}
-	under := &wholeRecords{Conn: raw}
-	conn := tls.Client(under, p.clientTLS(node, protos))
-	err = conn.HandshakeContext(ctx)
-	if err == nil && hasOwnRecords(conn.ConnectionState().NegotiatedProtocol) {
-		var own *Conn
-		if own, err = newConn(under.Conn, conn, true); err == nil {
-			return own, nil
-		}
-	}
-	if err != nil {
+	conn := tls.Client(raw, p.clientTLS(node, proto))
+	if err := conn.HandshakeContext(ctx); err != nil {
 		raw.Close()
 		return nil, fmt.Errorf("%s at %s: %w", node, addr, err)
 	}
-	under.ended = true
-	return conn, nil
+	return tlsConn{conn}, nil
 }
 
-func (p *Port) clientTLS(node fsm.NodeID, protos []string) *tls.Config {
+// tlsConn is a TLS connection whose Close never blocks.
+type tlsConn struct{ *tls.Conn }
+
+// Close omits the close_notify alert, which waits up to 5 s for a peer that has stopped reading. CloseWrite sends it.
+func (c tlsConn) Close() error { return c.NetConn().Close() }
+
+func (p *Port) clientTLS(node fsm.NodeID, proto string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
-		NextProtos: protos,
+		NextProtos: []string{proto},
 		// Small records at the beginning would help a browser on a slow line to begin.
 		DynamicRecordSizingDisabled: true,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

@@ -1,9 +1,6 @@
 // Package peer is the cluster port: one mutual-TLS 1.3 listener for everything that nodes say to
 // each other, told apart by ALPN, and the client side of it, which knows nodes by id and not by
 // address. It decides who is at the other end; it never decides what they may ask.
-//
-// After the handshake, connections between nodes have records of their own (Conn), and the internal HTTP API travels
-// as calls (call.go).
 package peer
 
 import (
@@ -15,7 +12,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -78,11 +74,11 @@ type Config struct {
 
 // Port listens for peers and dials them.
 type Port struct {
-	cfg    Config
-	tcp    net.Listener
-	http   *stream
-	calls  *calls
-	client *http.Client
+	cfg       Config
+	tcp       net.Listener
+	http      *stream
+	transport *http.Transport
+	client    *http.Client
 
 	mu      sync.Mutex // guards what is below
 	streams map[string]*stream
@@ -101,10 +97,10 @@ func Listen(addr string, cfg Config) (*Port, error) {
 		return nil, fmt.Errorf("cluster port: %w", err)
 	}
 	p := &Port{cfg: cfg, tcp: tcp, http: newStream(tcp.Addr()), streams: map[string]*stream{}}
-	p.calls = p.newCalls()
-	p.client = &http.Client{Transport: p.calls}
+	p.transport = p.newTransport()
+	p.client = &http.Client{Transport: p.transport}
 	if cfg.Around != nil {
-		p.client.Transport = cfg.Around(p.calls)
+		p.client.Transport = cfg.Around(p.transport)
 	}
 	return p, nil
 }
@@ -124,25 +120,34 @@ func (p *Port) Stream(proto string) net.Listener {
 // Run serves the port until ctx ends. Handler answers the internal HTTP API; requests outside of
 // Config.Public reach it only from members.
 func (p *Port) Run(ctx context.Context, handler http.Handler) error {
+	var work sync.WaitGroup
 	server := &http.Server{
-		Handler:           p.authenticated(handler),
+		Handler:     p.authenticated(p.logPanics(handler)),
+		BaseContext: func(net.Listener) context.Context { return ctx },
+		// Run waits for the handlers, because the node closes their stores next.
+		ConnState: func(_ net.Conn, state http.ConnState) {
+			switch state {
+			case http.StateNew:
+				work.Add(1)
+			case http.StateClosed, http.StateHijacked:
+				work.Done()
+			}
+		},
 		ReadHeaderTimeout: handshakeTimeout,
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    64 << 10,
 		ErrorLog:          slog.NewLogLogger(p.cfg.Log.Handler(), slog.LevelDebug),
 	}
-	var work sync.WaitGroup
-	answerCalls := func(conn *Conn) { work.Go(func() { p.answer(ctx, conn, server.Handler) }) }
 	work.Go(func() {
 		if err := server.Serve(p.http); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 			p.cfg.Log.Error("cluster port's HTTP server ended", "err", err)
 		}
 	})
-	work.Go(func() { p.accept(ctx, answerCalls) })
+	work.Go(func() { p.accept(ctx) })
 	<-ctx.Done()
 	err := errors.Join(p.tcp.Close(), server.Close())
 	p.closeStreams()
-	p.calls.end()
+	p.transport.CloseIdleConnections()
 	work.Wait()
 	return err
 }
@@ -156,7 +161,7 @@ func (p *Port) closeStreams() {
 	p.http.shut()
 }
 
-func (p *Port) accept(ctx context.Context, answerCalls func(*Conn)) {
+func (p *Port) accept(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
 	slots := make(chan struct{}, maxHandshakes)
@@ -182,7 +187,7 @@ func (p *Port) accept(ctx context.Context, answerCalls func(*Conn)) {
 		}
 		work.Go(func() {
 			defer func() { <-slots }()
-			if err := p.greet(ctx, conn, answerCalls); err != nil {
+			if err := p.greet(ctx, conn); err != nil {
 				p.cfg.Log.Debug("connection refused", "from", conn.RemoteAddr(), "err", err)
 				conn.Close()
 			}
@@ -190,10 +195,9 @@ func (p *Port) accept(ctx context.Context, answerCalls func(*Conn)) {
 	}
 }
 
-// greet shakes hands and passes the connection on to whom it asked for.
-func (p *Port) greet(ctx context.Context, raw net.Conn, answerCalls func(*Conn)) error {
-	under := &wholeRecords{Conn: raw}
-	conn := tls.Server(under, p.serverTLS())
+// greet performs the handshake and passes the connection to the listener of its protocol.
+func (p *Port) greet(ctx context.Context, raw net.Conn) error {
+	conn := tls.Server(raw, p.serverTLS())
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	if err := conn.HandshakeContext(ctx); err != nil {
@@ -201,25 +205,12 @@ func (p *Port) greet(ctx context.Context, raw net.Conn, answerCalls func(*Conn))
 	}
 	proto := conn.ConnectionState().NegotiatedProtocol
 	if proto == ProtoHTTP || proto == "" {
-		under.ended = true
 		return p.http.give(ctx, conn)
 	}
-	if node, ok := peerOf(conn.ConnectionState()); proto != protoCall && (!ok || !p.cfg.Admit(node)) { // each call is checked
+	if node, ok := peerOf(conn.ConnectionState()); !ok || !p.cfg.Admit(node) {
 		return fmt.Errorf("%q is not a member", node)
 	}
-	if !hasOwnRecords(proto) {
-		under.ended = true
-		return p.stream(proto).give(ctx, conn)
-	}
-	own, err := newConn(under.Conn, conn, false)
-	if err != nil {
-		return err
-	}
-	if proto == protoCall {
-		answerCalls(own)
-		return nil
-	}
-	return p.stream(strings.TrimSuffix(proto, ownRecords)).give(ctx, own)
+	return p.stream(proto).give(ctx, tlsConn{conn})
 }
 
 func (p *Port) stream(proto string) *stream {
@@ -231,11 +222,7 @@ func (p *Port) stream(proto string) *stream {
 func (p *Port) serverTLS() *tls.Config {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	protos := []string{protoCall} // those with their own records first, because the server's order counts
-	for proto := range p.streams {
-		protos = append(protos, proto+ownRecords)
-	}
-	protos = append(protos, ProtoHTTP)
+	protos := []string{ProtoHTTP}
 	for proto := range p.streams {
 		protos = append(protos, proto)
 	}

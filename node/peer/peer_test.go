@@ -223,3 +223,47 @@ func TestRandomBytesDoNotStopThePort(t *testing.T) {
 		t.Errorf("%q %v", body, err)
 	}
 }
+
+// 0.2.0 prefers protocols with a record layer of its own, and offers the plain ones second.
+func TestTheSecondReleaseNegotiatesPlainTLS(t *testing.T) {
+	n := newNetwork(t)
+	b, _ := n.start(t, "n-b", n.ca, everyone)
+	for _, offer := range [][]string{{"hive-call/1", "http/1.1"}, {"hive-raft/control+records", "hive-raft/control"}} {
+		conn, err := tls.Dial("tcp", b.Addr().String(), &tls.Config{
+			NextProtos: offer, InsecureSkipVerify: true,
+			Certificates: []tls.Certificate{*n.identity(t, "n-a", n.ca).Certificate()},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := conn.ConnectionState().NegotiatedProtocol; got != offer[1] {
+			t.Errorf("offered %q, negotiated %q", offer, got)
+		}
+		conn.Close()
+	}
+}
+
+func TestAHalfClosedStreamStillReceives(t *testing.T) {
+	n := newNetwork(t)
+	a, _ := n.start(t, "n-a", n.ca, everyone)
+	_, listener := n.start(t, "n-b", n.ca, everyone)
+	client, err := a.Dial(t.Context(), "n-b", "hive-raft/control")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	server, err := listener.Accept()
+	if err := errors.Join(err, client.(interface{ CloseWrite() error }).CloseWrite()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadAll(server); err != nil {
+		t.Fatal(err)
+	}
+	_, err = io.WriteString(server, "reply")
+	if err := errors.Join(err, server.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(client); err != nil || string(got) != "reply" {
+		t.Errorf("%q %v", got, err)
+	}
+}

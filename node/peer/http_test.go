@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"hive/node/peer"
 )
@@ -31,8 +30,12 @@ func TestBodiesOfAllLengthsTravelBothWays(t *testing.T) {
 		if r.URL.Path == "/known" {
 			w.Header().Set("Content-Length", strconv.FormatInt(r.ContentLength, 10))
 		}
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			t.Error(err)
+		}
 		w.WriteHeader(http.StatusAccepted)
-		if _, err := io.Copy(w, r.Body); err != nil {
+		if _, err := w.Write(body); err != nil {
 			t.Error(err)
 		}
 	})
@@ -87,16 +90,13 @@ func TestACallerThatHasGoneEndsTheHandler(t *testing.T) {
 	}
 }
 
-func TestASlowHandlerAnswersOnTheSameConnection(t *testing.T) {
+func TestConnectionsAreReused(t *testing.T) {
 	addrs := sync.Map{}
 	a := calling(t, func(w http.ResponseWriter, r *http.Request) {
 		addrs.Store(r.RemoteAddr, true)
-		if r.URL.Path == "/slow" {
-			time.Sleep(700 * time.Millisecond) // longer than a handler runs without a watch over its caller
-		}
 		fmt.Fprint(w, r.URL.Path)
 	})
-	for _, path := range []string{"/slow", "/quick", "/slow"} {
+	for _, path := range []string{"/a", "/b", "/c"} {
 		if _, body, err := get(t, a, "https://n-b"+path); err != nil || body != path {
 			t.Errorf("%s: %q %v", path, body, err)
 		}
