@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -16,37 +15,37 @@ import (
 )
 
 func TestKilledLeaderIsReplacedWithinSeconds(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	var times []time.Duration
-	for i := range uint64(3) {
-		old := r.leader(ctx)
-		if err := old.Propose(ctx, set("b", 2*i+1)); err != nil {
-			t.Fatal(err)
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		var times []time.Duration
+		for i := range uint64(3) {
+			old := r.leader(ctx)
+			if err := old.Propose(ctx, set("b", 2*i+1)); err != nil {
+				t.Fatal(err)
+			}
+			dir := r.kill(old)
+			killed := time.Now()
+			next := r.leader(ctx)
+			times = append(times, time.Since(killed))
+			if err := next.ReadIndex(ctx); err != nil || get(t, next, "b") != 2*i+1 {
+				t.Fatalf("the acknowledged write is gone: %v", err)
+			}
+			if err := r.follower(ctx).Propose(ctx, set("b", 2*i+2)); err != nil {
+				t.Fatal(err)
+			}
+			back := r.start(old.id, dir, old.boot)
+			if err := back.ReadIndex(ctx); err != nil || get(t, back, "b") != 2*i+2 {
+				t.Fatalf("the node that was away does not catch up: %v", err)
+			}
 		}
-		dir := r.kill(old)
-		killed := time.Now()
-		next := r.leader(ctx)
-		times = append(times, time.Since(killed))
-		if err := next.ReadIndex(ctx); err != nil || get(t, next, "b") != 2*i+1 {
-			t.Fatalf("the acknowledged write is gone: %v", err)
+		t.Logf("new leaders after %v", times)
+		slices.Sort(times)
+		if times[1] > 5*time.Second { // one in three may meet a disk that others keep busy
+			t.Errorf("new leaders after %v", times)
 		}
-		if err := r.follower(ctx).Propose(ctx, set("b", 2*i+2)); err != nil {
-			t.Fatal(err)
-		}
-		back := r.start(old.id, dir, old.boot)
-		if err := back.ReadIndex(ctx); err != nil || get(t, back, "b") != 2*i+2 {
-			t.Fatalf("the node that was away does not catch up: %v", err)
-		}
-	}
-	t.Logf("new leaders after %v", times)
-	slices.Sort(times)
-	if times[1] > 5*time.Second { // one in three may meet a disk that others keep busy
-		t.Errorf("new leaders after %v", times)
-	}
-	r.compare()
+		r.compare()
+	})
 }
 
 func TestProposalsSurviveTheLeaderBeingKilled(t *testing.T) {
@@ -82,61 +81,61 @@ func TestProposalsSurviveTheLeaderBeingKilled(t *testing.T) {
 }
 
 func TestMinorityRefusesWritesAndStrongReads(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	old := r.leader(ctx)
-	rest := r.others(old)
-	if err := old.Propose(ctx, set("b", 1)); err != nil {
-		t.Fatal(err)
-	}
-	r.net.split([]fsm.NodeID{old.id}, ids(rest))
-	short, cancel := context.WithTimeout(ctx, 1500*time.Millisecond)
-	defer cancel()
-	if err := old.ReadIndex(short); !errors.Is(err, ErrNoLeader) {
-		t.Errorf("strong read in the minority: %v", err)
-	}
-	short, cancel = context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	if err := old.Propose(short, set("b", 9)); !errors.Is(err, ErrNoLeader) && !errors.Is(err, ErrUnknownOutcome) {
-		t.Errorf("write in the minority: %v", err)
-	}
-	if err := rest[0].Propose(ctx, set("b", 2)); err != nil {
-		t.Fatalf("write in the majority: %v", err)
-	}
-	if got := get(t, old, "b"); got != 1 {
-		t.Errorf("the minority's own state has moved: %d", got)
-	}
-	r.net.heal()
-	if err := old.ReadIndex(ctx); err != nil || get(t, old, "b") != 2 {
-		t.Errorf("after the partition: %v", err)
-	}
-	r.compare()
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		old := r.leader(ctx)
+		rest := r.others(old)
+		if err := old.Propose(ctx, set("b", 1)); err != nil {
+			t.Fatal(err)
+		}
+		r.net.split([]fsm.NodeID{old.id}, ids(rest))
+		short, cancel := context.WithTimeout(ctx, 1500*time.Millisecond)
+		defer cancel()
+		if err := old.ReadIndex(short); !errors.Is(err, ErrNoLeader) {
+			t.Errorf("strong read in the minority: %v", err)
+		}
+		short, cancel = context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if err := old.Propose(short, set("b", 9)); !errors.Is(err, ErrNoLeader) && !errors.Is(err, ErrUnknownOutcome) {
+			t.Errorf("write in the minority: %v", err)
+		}
+		if err := rest[0].Propose(ctx, set("b", 2)); err != nil {
+			t.Fatalf("write in the majority: %v", err)
+		}
+		if got := get(t, old, "b"); got != 1 {
+			t.Errorf("the minority's own state has moved: %d", got)
+		}
+		r.net.heal()
+		if err := old.ReadIndex(ctx); err != nil || get(t, old, "b") != 2 {
+			t.Errorf("after the partition: %v", err)
+		}
+		r.compare()
+	})
 }
 
 func TestWriteInFlightWhenTheLeaderIsCutOffIsMadeOnce(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	old := r.leader(ctx)
-	rest := r.others(old)
-	r.net.split([]fsm.NodeID{old.id}, ids(rest))
-	// The old leader still thinks that it leads: the entry goes into its log and nowhere else.
-	result := make(chan error, 1)
-	go func() { result <- old.Propose(ctx, &fsm.OpenGate{Name: "once", Born: 1, Seq: 5}) }()
-	if err := rest[0].Propose(ctx, set("other", 1)); err != nil {
-		t.Fatal(err)
-	}
-	r.net.heal()
-	if err := <-result; err != nil {
-		t.Fatalf("proposed at a leader that lost: %v", err)
-	}
-	if got := get(t, old, "once"); got != 1 {
-		t.Errorf("acknowledged and not there: %d", got)
-	}
-	r.compare()
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		old := r.leader(ctx)
+		rest := r.others(old)
+		r.net.split([]fsm.NodeID{old.id}, ids(rest))
+		// The old leader still thinks that it leads: the entry goes into its log and nowhere else.
+		result := make(chan error, 1)
+		go func() { result <- old.Propose(ctx, &fsm.OpenGate{Name: "once", Born: 1, Seq: 5}) }()
+		if err := rest[0].Propose(ctx, set("other", 1)); err != nil {
+			t.Fatal(err)
+		}
+		r.net.heal()
+		if err := <-result; err != nil {
+			t.Fatalf("proposed at a leader that lost: %v", err)
+		}
+		if got := get(t, old, "once"); got != 1 {
+			t.Errorf("acknowledged and not there: %d", got)
+		}
+		r.compare()
+	})
 }
 
 func TestAllNodesKilledAtOnceKeepEveryAcknowledgedWrite(t *testing.T) {
@@ -195,105 +194,101 @@ func TestAllNodesKilledAtOnceKeepEveryAcknowledgedWrite(t *testing.T) {
 }
 
 func TestNodeThatComesBackAtAnotherAddressIsFound(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	nodes := r.form(3)
-	ctx := testContext(t, 30*time.Second)
-	was := nodes[2].cfg.Listener.Addr().String()
-	r.stop(nodes[2])
-	taken, err := net.Listen("tcp", was) // so that it cannot be the same again
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
-	back := r.start("n-3", nodes[2].dir, "boot")
-	if err := back.Propose(ctx, set("b", 3)); err != nil {
-		t.Fatal(err)
-	}
-	r.compare()
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		nodes := r.form(3)
+		ctx := testContext(t, 30*time.Second)
+		r.stop(nodes[2]) // each start has new listeners
+		back := r.start("n-3", nodes[2].dir, "boot")
+		if err := back.Propose(ctx, set("b", 3)); err != nil {
+			t.Fatal(err)
+		}
+		r.compare()
+	})
 }
 
 func TestLaggingNodeIsGivenASnapshot(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, func(c *Config) { c.Snapshots = Snapshots{Threshold: 1 << 20, Trailing: 5} })
-	nodes := r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	r.stop(nodes[2])
-	for i := range 60 {
-		if err := nodes[0].Propose(ctx, set(fmt.Sprintf("b-%d", i), 1)); err != nil {
+	tune := func(c *Config) { c.Snapshots = Snapshots{Threshold: 1 << 20, Trailing: 5} }
+	simulate(t, tune, func(t *testing.T, r *rig) {
+		nodes := r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		r.stop(nodes[2])
+		for i := range 60 {
+			if err := nodes[0].Propose(ctx, set(fmt.Sprintf("b-%d", i), 1)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, m := range nodes[:2] {
+			if err := m.Snapshot(ctx); err != nil {
+				t.Fatal(err)
+			}
+			if first, err := m.store.FirstIndex(); err != nil || first < 40 {
+				t.Fatalf("the log still begins at %d: %v", first, err)
+			}
+		}
+		back := r.start("n-3", nodes[2].dir, "boot")
+		if err := back.ReadIndex(ctx); err != nil || get(t, back, "b-59") != 1 {
+			t.Fatalf("%v", err)
+		}
+		back.until(ctx, t, func(s Status) bool { return s.Snapshot > 0 })
+		r.compare()
+		// It starts again from what it was given.
+		r.stop(back)
+		again := r.start("n-3", back.dir, "another boot")
+		if err := again.ReadIndex(ctx); err != nil {
 			t.Fatal(err)
 		}
-	}
-	for _, m := range nodes[:2] {
-		if err := m.Snapshot(ctx); err != nil {
-			t.Fatal(err)
-		}
-		if first, err := m.store.FirstIndex(); err != nil || first < 40 {
-			t.Fatalf("the log still begins at %d: %v", first, err)
-		}
-	}
-	back := r.start("n-3", nodes[2].dir, "boot")
-	if err := back.ReadIndex(ctx); err != nil || get(t, back, "b-59") != 1 {
-		t.Fatalf("%v", err)
-	}
-	back.until(ctx, t, func(s Status) bool { return s.Snapshot > 0 })
-	r.compare()
-	// It starts again from what it was given.
-	r.stop(back)
-	again := r.start("n-3", back.dir, "another boot")
-	if err := again.ReadIndex(ctx); err != nil {
-		t.Fatal(err)
-	}
-	r.compare()
+		r.compare()
+	})
 }
 
 func TestNewNodeJoinsBySnapshot(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, func(c *Config) { c.Snapshots = Snapshots{Threshold: 1 << 20, Trailing: 5} })
-	nodes := r.form(1)
-	ctx := testContext(t, 60*time.Second)
-	for i := range 60 {
-		if err := nodes[0].Propose(ctx, set(fmt.Sprintf("b-%d", i), 1)); err != nil {
+	tune := func(c *Config) { c.Snapshots = Snapshots{Threshold: 1 << 20, Trailing: 5} }
+	simulate(t, tune, func(t *testing.T, r *rig) {
+		nodes := r.form(1)
+		ctx := testContext(t, 60*time.Second)
+		for i := range 60 {
+			if err := nodes[0].Propose(ctx, set(fmt.Sprintf("b-%d", i), 1)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := nodes[0].Snapshot(ctx); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if err := nodes[0].Snapshot(ctx); err != nil {
-		t.Fatal(err)
-	}
-	r.start("n-2", filepath.Join(t.TempDir(), "n-2"), "boot")
-	r.join(ctx, nodes[0], "n-2")
-	r.compare()
+		r.start("n-2", filepath.Join(t.TempDir(), "n-2"), "boot")
+		r.join(ctx, nodes[0], "n-2")
+		r.compare()
+	})
 }
 
 func TestLeaderThatHangsFailsNoProposal(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	old := r.leader(ctx)
-	others := r.others(old)
-	if err := others[0].Propose(ctx, set("warm", 1)); err != nil { // there are connections
-		t.Fatal(err)
-	}
-	resume := r.net.hang(old.id)
-	began := time.Now()
-	var wg sync.WaitGroup
-	for i := range 16 {
-		wg.Go(func() {
-			if err := others[i%2].Propose(ctx, set(fmt.Sprintf("b-%d", i), 1)); err != nil {
-				t.Errorf("proposal %d: %v", i, err)
-			}
-			if err := others[i%2].ReadIndex(ctx); err != nil {
-				t.Errorf("read %d: %v", i, err)
-			}
-		})
-	}
-	wg.Wait()
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("it took %v", took)
-	}
-	resume()
-	r.compare()
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		old := r.leader(ctx)
+		others := r.others(old)
+		if err := others[0].Propose(ctx, set("warm", 1)); err != nil { // there are connections
+			t.Fatal(err)
+		}
+		resume := r.net.hang(old.id)
+		began := time.Now()
+		var wg sync.WaitGroup
+		for i := range 16 {
+			wg.Go(func() {
+				if err := others[i%2].Propose(ctx, set(fmt.Sprintf("b-%d", i), 1)); err != nil {
+					t.Errorf("proposal %d: %v", i, err)
+				}
+				if err := others[i%2].ReadIndex(ctx); err != nil {
+					t.Errorf("read %d: %v", i, err)
+				}
+			})
+		}
+		wg.Wait()
+		if took := time.Since(began); took > 10*time.Second {
+			t.Errorf("it took %v", took)
+		}
+		resume()
+		r.compare()
+	})
 }
 
 func TestFollowerThatHangsDelaysNothing(t *testing.T) {
@@ -322,67 +317,67 @@ func TestFollowerThatHangsDelaysNothing(t *testing.T) {
 }
 
 func TestNonvoterDoesNotStandForAMajority(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	lead := r.leader(ctx)
-	extra := r.start("n-4", filepath.Join(t.TempDir(), "n-4"), "boot")
-	if err := lead.AddNonvoter(ctx, "n-4"); err != nil {
-		t.Fatal(err)
-	}
-	if err := lead.WaitCaughtUp(ctx, "n-4", nil); err != nil {
-		t.Fatal(err)
-	}
-	side := []*member{lead, extra}
-	var rest []fsm.NodeID
-	for _, m := range r.others(lead) {
-		if m != extra {
-			rest = append(rest, m.id)
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		lead := r.leader(ctx)
+		extra := r.start("n-4", filepath.Join(t.TempDir(), "n-4"), "boot")
+		if err := lead.AddNonvoter(ctx, "n-4"); err != nil {
+			t.Fatal(err)
 		}
-	}
-	r.net.split(ids(side), rest)
-	for _, m := range side { // at once, while the leader believes in itself
-		short, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
-		if err := m.ReadIndex(short); !errors.Is(err, ErrNoLeader) {
-			t.Errorf("%s reads with one voter of three: %v", m.id, err)
+		if err := lead.WaitCaughtUp(ctx, "n-4", nil); err != nil {
+			t.Fatal(err)
 		}
-		cancel()
-	}
-	r.net.heal()
-	r.compare()
+		side := []*member{lead, extra}
+		var rest []fsm.NodeID
+		for _, m := range r.others(lead) {
+			if m != extra {
+				rest = append(rest, m.id)
+			}
+		}
+		r.net.split(ids(side), rest)
+		for _, m := range side { // at once, while the leader believes in itself
+			short, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
+			if err := m.ReadIndex(short); !errors.Is(err, ErrNoLeader) {
+				t.Errorf("%s reads with one voter of three: %v", m.id, err)
+			}
+			cancel()
+		}
+		r.net.heal()
+		r.compare()
+	})
 }
 
 func TestFiveNodesGoOnWithThreeAndStopWithTwo(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.form(5)
-	ctx := testContext(t, 60*time.Second)
-	var dirs []string
-	var dead []*member
-	for range 2 {
-		m := r.leader(ctx)
-		dirs, dead = append(dirs, r.kill(m)), append(dead, m)
-		if err := r.leader(ctx).Propose(ctx, set("b", uint64(len(dead)))); err != nil {
-			t.Fatal(err)
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.form(5)
+		ctx := testContext(t, 60*time.Second)
+		var dirs []string
+		var dead []*member
+		for range 2 {
+			m := r.leader(ctx)
+			dirs, dead = append(dirs, r.kill(m)), append(dead, m)
+			if err := r.leader(ctx).Propose(ctx, set("b", uint64(len(dead)))); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	third := r.follower(ctx)
-	dirs, dead = append(dirs, r.kill(third)), append(dead, third)
-	for _, m := range r.members() {
-		short, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
-		if err := m.ReadIndex(short); !errors.Is(err, ErrNoLeader) {
-			t.Errorf("%s reads with two of five: %v", m.id, err)
+		third := r.follower(ctx)
+		dirs, dead = append(dirs, r.kill(third)), append(dead, third)
+		for _, m := range r.members() {
+			short, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+			if err := m.ReadIndex(short); !errors.Is(err, ErrNoLeader) {
+				t.Errorf("%s reads with two of five: %v", m.id, err)
+			}
+			cancel()
 		}
-		cancel()
-	}
-	for i, m := range dead {
-		r.start(m.id, dirs[i], "another boot")
-	}
-	for _, m := range r.members() {
-		if err := m.ReadIndex(ctx); err != nil || get(t, m, "b") != 2 {
-			t.Errorf("%s: %v", m.id, err)
+		for i, m := range dead {
+			r.start(m.id, dirs[i], "another boot")
 		}
-	}
-	r.compare()
+		for _, m := range r.members() {
+			if err := m.ReadIndex(ctx); err != nil || get(t, m, "b") != 2 {
+				t.Errorf("%s: %v", m.id, err)
+			}
+		}
+		r.compare()
+	})
 }

@@ -69,34 +69,34 @@ func TestALeaseShowsWhatWasProposedEverywhere(t *testing.T) {
 
 // A node that is cut off delays a proposal for no longer than its lease, and then reads nothing by it.
 func TestALeaseEndsWithWhatWasProposedElsewhere(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	away := r.follower(ctx)
-	rest := r.others(away)
-	if err := rest[0].ProposeEverywhere(ctx, set("k", 1)); err != nil {
-		t.Fatal(err)
-	}
-	if err := away.ReadLease(ctx); err != nil || get(t, away, "k") != 1 {
-		t.Fatalf("read by a lease: %v, %d", err, get(t, away, "k"))
-	}
-	r.net.split([]fsm.NodeID{away.id}, ids(rest))
-	if err := away.ReadLease(ctx); err != nil {
-		t.Errorf("a lease is good without its leader: %v", err)
-	}
-	for value := uint64(2); value < 12; value++ { // all but the first find no lease
-		if err := rest[1].ProposeEverywhere(ctx, set("k", value)); err != nil {
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		away := r.follower(ctx)
+		rest := r.others(away)
+		if err := rest[0].ProposeEverywhere(ctx, set("k", 1)); err != nil {
 			t.Fatal(err)
 		}
-	}
-	short, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	if err := away.ReadLease(short); !errors.Is(err, ErrNoLeader) {
-		t.Errorf("read by a lease that is over: %v", err)
-	}
-	r.net.heal()
-	if err := away.ReadLease(ctx); err != nil || get(t, away, "k") != 11 {
-		t.Errorf("after the partition: %v, %d", err, get(t, away, "k"))
-	}
+		if err := away.ReadLease(ctx); err != nil || get(t, away, "k") != 1 {
+			t.Fatalf("read by a lease: %v, %d", err, get(t, away, "k"))
+		}
+		r.net.split([]fsm.NodeID{away.id}, ids(rest))
+		if err := away.ReadLease(ctx); err != nil {
+			t.Errorf("a lease is good without its leader: %v", err)
+		}
+		for value := uint64(2); value < 12; value++ { // all but the first find no lease
+			if err := rest[1].ProposeEverywhere(ctx, set("k", value)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		short, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if err := away.ReadLease(short); !errors.Is(err, ErrNoLeader) {
+			t.Errorf("read by a lease that is over: %v", err)
+		}
+		r.net.heal()
+		if err := away.ReadLease(ctx); err != nil || get(t, away, "k") != 11 {
+			t.Errorf("after the partition: %v, %d", err, get(t, away, "k"))
+		}
+	})
 }

@@ -50,108 +50,108 @@ func TestOlderCopyOfADirectoryIsRefused(t *testing.T) {
 	for _, leads := range []bool{false, true} {
 		for _, restart := range []bool{false, true} {
 			t.Run(fmt.Sprintf("of the leader %t, all restarted %t", leads, restart), func(t *testing.T) {
-				t.Parallel()
-				r := newRig(t, nil)
-				r.form(3)
-				ctx := testContext(t, 60*time.Second)
-				m := r.follower(ctx)
-				if leads {
-					m = r.leader(ctx)
-				}
-				write(ctx, t, m, 3)
-				old := r.backup(m)
-				write(ctx, t, m, 3)
-				last := r.kill(m)
-				if restart {
-					for _, other := range r.members() {
-						r.stop(other)
-						r.start(other.id, other.dir, "boot")
+				simulate(t, nil, func(t *testing.T, r *rig) {
+					r.form(3)
+					ctx := testContext(t, 60*time.Second)
+					m := r.follower(ctx)
+					if leads {
+						m = r.leader(ctx)
 					}
-				}
-				r.refused(ctx, r.start(m.id, old, "boot"))
-				back := r.start(m.id, last, "boot")
-				if err := back.ReadIndex(ctx); err != nil || get(t, back, "b-2") != 3 {
-					t.Errorf("the directory that it last ran with: %v", err)
-				}
-				r.compare()
+					write(ctx, t, m, 3)
+					old := r.backup(m)
+					write(ctx, t, m, 3)
+					last := r.kill(m)
+					if restart {
+						for _, other := range r.members() {
+							r.stop(other)
+							r.start(other.id, other.dir, "boot")
+						}
+					}
+					r.refused(ctx, r.start(m.id, old, "boot"))
+					back := r.start(m.id, last, "boot")
+					if err := back.ReadIndex(ctx); err != nil || get(t, back, "b-2") != 3 {
+						t.Errorf("the directory that it last ran with: %v", err)
+					}
+					r.compare()
+				})
 			})
 		}
 	}
 }
 
 func TestCopyOfAnEarlierRunIsRefused(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	m := r.follower(ctx)
-	r.stop(m)
-	old := r.copy(m.dir)
-	m = r.start(m.id, m.dir, "boot")
-	write(ctx, t, m, 3)
-	r.stop(m)
-	r.refused(ctx, r.start(m.id, old, "another boot"))
-	r.start(m.id, m.dir, "another boot")
-	r.compare()
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		m := r.follower(ctx)
+		r.stop(m)
+		old := r.copy(m.dir)
+		m = r.start(m.id, m.dir, "boot")
+		write(ctx, t, m, 3)
+		r.stop(m)
+		r.refused(ctx, r.start(m.id, old, "another boot"))
+		r.start(m.id, m.dir, "another boot")
+		r.compare()
+	})
 }
 
 func TestNodeThatJoinsAgainEmptyIsNoOlderCopy(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	nodes := r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	write(ctx, t, nodes[2], 20)
-	r.stop(nodes[2])
-	if err := nodes[0].RemoveServer(ctx, "n-3"); err != nil {
-		t.Fatal(err)
-	}
-	fresh := r.start("n-3", filepath.Join(t.TempDir(), "n-3"), "boot")
-	r.join(ctx, nodes[0], "n-3")
-	r.stop(fresh)
-	r.start("n-3", fresh.dir, "boot")
-	r.compare()
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		nodes := r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		write(ctx, t, nodes[2], 20)
+		r.stop(nodes[2])
+		if err := nodes[0].RemoveServer(ctx, "n-3"); err != nil {
+			t.Fatal(err)
+		}
+		fresh := r.start("n-3", filepath.Join(t.TempDir(), "n-3"), "boot")
+		r.join(ctx, nodes[0], "n-3")
+		r.stop(fresh)
+		r.start("n-3", fresh.dir, "boot")
+		r.compare()
+	})
 }
 
 func TestNodesOfTheVersionWithoutMarksAreHeard(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.serve = func(now http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-			if strings.HasSuffix(req.URL.Path, "/"+opMark) {
-				http.NotFound(w, req)
-				return
-			}
-			now.ServeHTTP(w, req)
-		})
-	}
-	r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	m := r.follower(ctx)
-	r.stop(m)
-	remove(t, filepath.Join(m.dir, fileMarks)) // it has no such file either
-	again := r.start(m.id, m.dir, "boot")
-	write(ctx, t, again, 2)
-	r.compare()
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.serve = func(now http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+				if strings.HasSuffix(req.URL.Path, "/"+opMark) {
+					http.NotFound(w, req)
+					return
+				}
+				now.ServeHTTP(w, req)
+			})
+		}
+		r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		m := r.follower(ctx)
+		r.stop(m)
+		remove(t, filepath.Join(m.dir, fileMarks)) // it has no such file either
+		again := r.start(m.id, m.dir, "boot")
+		write(ctx, t, again, 2)
+		r.compare()
+	})
 }
 
 func TestNodeAloneShowsItsState(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	nodes := r.form(3)
-	ctx := testContext(t, 60*time.Second)
-	write(ctx, t, nodes[0], 1)
-	for _, m := range nodes {
-		r.stop(m)
-	}
-	alone := r.start("n-1", nodes[0].dir, "boot")
-	select {
-	case <-alone.Ready():
-	case <-ctx.Done():
-		t.Fatal("a node that has nobody to ask never shows its state")
-	}
-	if got := get(t, alone, "b-0"); got != 1 {
-		t.Errorf("%d", got)
-	}
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		nodes := r.form(3)
+		ctx := testContext(t, 60*time.Second)
+		write(ctx, t, nodes[0], 1)
+		for _, m := range nodes {
+			r.stop(m)
+		}
+		alone := r.start("n-1", nodes[0].dir, "boot")
+		select {
+		case <-alone.Ready():
+		case <-ctx.Done():
+			t.Fatal("a node that has nobody to ask never shows its state")
+		}
+		if got := get(t, alone, "b-0"); got != 1 {
+			t.Errorf("%d", got)
+		}
+	})
 }
 
 func TestMarksFollowTermThenIndex(t *testing.T) {

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"sync"
@@ -15,12 +13,10 @@ import (
 	"hive/fsm"
 )
 
-// network joins the nodes of a test over loopback TCP, and can cut any way between two of them.
+// network joins the nodes of a test with in-memory pipes, and can cut any route between two of them.
 type network struct {
-	host string // an address of its own: a port that a stopped node had may be another test's next one
-
 	mu    sync.Mutex // guards what is below
-	addrs map[string]string
+	addrs map[string]*listener
 	cut   map[[2]fsm.NodeID]bool
 	hung  map[fsm.NodeID]chan struct{} // closed when the node goes on
 	conns map[*link]struct{}
@@ -31,8 +27,7 @@ type network struct {
 
 func newNetwork() *network {
 	return &network{
-		host:  fmt.Sprintf("127.%d.%d.%d", 64+rand.N(128), rand.N(256), 1+rand.N(254)),
-		addrs: make(map[string]string), cut: make(map[[2]fsm.NodeID]bool),
+		addrs: make(map[string]*listener), cut: make(map[[2]fsm.NodeID]bool),
 		hung: make(map[fsm.NodeID]chan struct{}), conns: make(map[*link]struct{}),
 	}
 }
@@ -160,11 +155,10 @@ func (n *network) dial(ctx context.Context, from, to fsm.NodeID, what string) (n
 	n.mu.Lock()
 	addr, cut := n.addrs[string(to)+what], n.cut[[2]fsm.NodeID{from, to}]
 	n.mu.Unlock()
-	if addr == "" || cut {
+	if addr == nil || cut {
 		return nil, &net.OpError{Op: "dial", Err: errCut}
 	}
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "tcp", addr)
+	conn, err := addr.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -208,16 +202,53 @@ func (n *network) split(sides ...[]fsm.NodeID) {
 
 func (n *network) heal() { n.split() }
 
-func (n *network) listen() (net.Listener, error) { return net.Listen("tcp", n.host+":0") }
+// listener accepts in-memory connections, which also work under testing/synctest.
+type listener struct {
+	conns  chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+func newListener() *listener {
+	return &listener{conns: make(chan net.Conn), closed: make(chan struct{})}
+}
+
+func (l *listener) dial(ctx context.Context) (net.Conn, error) {
+	client, server := net.Pipe()
+	select {
+	case l.conns <- server:
+		return client, nil
+	case <-l.closed:
+		return nil, &net.OpError{Op: "dial", Err: errCut}
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	select {
+	case conn := <-l.conns:
+		return conn, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l *listener) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return nil
+}
+
+func (l *listener) Addr() net.Addr { return nodeAddr("pipe") }
 
 // unpublish makes a node one that nobody reaches.
 func (n *network) unpublish(node fsm.NodeID) {
 	for _, what := range []string{"raw", "api"} {
-		n.publish(node, what, "")
+		n.publish(node, what, nil)
 	}
 }
 
-func (n *network) publish(node fsm.NodeID, what, addr string) {
+func (n *network) publish(node fsm.NodeID, what string, addr *listener) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.addrs[string(node)+what] = addr

@@ -241,12 +241,12 @@ func TestWhatCanBeBuiltAgainIs(t *testing.T) {
 }
 
 func TestDirectoryIsOpenedOnce(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	m := r.form(1)[0]
-	if _, err := r.open("n-1", m.dir, "boot"); !errors.Is(err, ErrInUse) {
-		t.Errorf("%v", err)
-	}
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		m := r.form(1)[0]
+		if _, err := r.open("n-1", m.dir, "boot"); !errors.Is(err, ErrInUse) {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 func TestEntryThatRotsWhileTheNodeRunsStopsTheGroup(t *testing.T) {

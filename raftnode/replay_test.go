@@ -122,45 +122,46 @@ func TestNoViewIsEverOlderThanOneBeforeItOverRestarts(t *testing.T) {
 }
 
 func TestStateThatIsBuiltAgainIsNotShownBeforeItHasCaughtUp(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, func(c *Config) { c.Snapshots = Snapshots{Threshold: 1 << 20, Trailing: 5} })
-	nodes := r.form(3)
-	ctx := testContext(t, 30*time.Second)
-	last := r.follower(ctx)
-	if err := last.Propose(ctx, set("b", 1)); err != nil {
-		t.Fatal(err)
-	}
-	if err := last.Snapshot(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if err := last.Propose(ctx, set("b", 2)); err != nil {
-		t.Fatal(err)
-	}
-	dir := r.kill(last)
-	var dirs []string
-	others := r.others(last)
-	for _, m := range others {
-		dirs = append(dirs, r.kill(m))
-	}
-	back := r.start(last.id, dir, "another boot")
-	if _, err := lookup(back, "b"); !errors.Is(err, ErrReplaying) {
-		t.Errorf("the snapshot's state was shown: %v", err)
-	}
-	for i, m := range others {
-		r.start(m.id, dirs[i], "boot")
-	}
-	select {
-	case <-back.Ready():
-	case <-ctx.Done():
-		t.Fatal("never ready")
-	}
-	if got := get(t, back, "b"); got != 2 {
-		t.Errorf("%d", got)
-	}
-	if len(nodes) != 3 {
-		t.Fatal(len(nodes))
-	}
-	r.compare()
+	tune := func(c *Config) { c.Snapshots = Snapshots{Threshold: 1 << 20, Trailing: 5} }
+	simulate(t, tune, func(t *testing.T, r *rig) {
+		nodes := r.form(3)
+		ctx := testContext(t, 30*time.Second)
+		last := r.follower(ctx)
+		if err := last.Propose(ctx, set("b", 1)); err != nil {
+			t.Fatal(err)
+		}
+		if err := last.Snapshot(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if err := last.Propose(ctx, set("b", 2)); err != nil {
+			t.Fatal(err)
+		}
+		dir := r.kill(last)
+		var dirs []string
+		others := r.others(last)
+		for _, m := range others {
+			dirs = append(dirs, r.kill(m))
+		}
+		back := r.start(last.id, dir, "another boot")
+		if _, err := lookup(back, "b"); !errors.Is(err, ErrReplaying) {
+			t.Errorf("the snapshot's state was shown: %v", err)
+		}
+		for i, m := range others {
+			r.start(m.id, dirs[i], "boot")
+		}
+		select {
+		case <-back.Ready():
+		case <-ctx.Done():
+			t.Fatal("never ready")
+		}
+		if got := get(t, back, "b"); got != 2 {
+			t.Errorf("%d", got)
+		}
+		if len(nodes) != 3 {
+			t.Fatal(len(nodes))
+		}
+		r.compare()
+	})
 }
 
 func TestReplaySkipsWhatTheStateHas(t *testing.T) {
@@ -185,78 +186,78 @@ func TestReplaySkipsWhatTheStateHas(t *testing.T) {
 }
 
 func TestEntryOfAnotherTermThanItWasProposedForIsVoid(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	nodes := r.form(3)
-	ctx := testContext(t, 30*time.Second)
-	lead := r.leader(ctx)
-	entry, err := fsm.EncodeCommand(set("late", 1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	tag := encodeTag(proposalID{1, 1}, lead.live.raft.CurrentTerm()-1)
-	future := lead.live.raft.ApplyLog(raft.Log{Data: entry, Extensions: tag}, 0)
-	if err := future.Error(); err != nil || future.Response() != errVoid {
-		t.Fatalf("%v, %v", err, future.Response())
-	}
-	for _, m := range nodes {
-		if err := m.ReadIndex(ctx); err != nil {
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		nodes := r.form(3)
+		ctx := testContext(t, 30*time.Second)
+		lead := r.leader(ctx)
+		entry, err := fsm.EncodeCommand(set("late", 1))
+		if err != nil {
 			t.Fatal(err)
 		}
-		if got := get(t, m, "late"); got != 0 {
-			t.Errorf("%s took it", m.id)
+		tag := encodeTag(proposalID{1, 1}, lead.live.raft.CurrentTerm()-1)
+		future := lead.live.raft.ApplyLog(raft.Log{Data: entry, Extensions: tag}, 0)
+		if err := future.Error(); err != nil || future.Response() != errVoid {
+			t.Fatalf("%v, %v", err, future.Response())
 		}
-	}
-	r.compare()
+		for _, m := range nodes {
+			if err := m.ReadIndex(ctx); err != nil {
+				t.Fatal(err)
+			}
+			if got := get(t, m, "late"); got != 0 {
+				t.Errorf("%s took it", m.id)
+			}
+		}
+		r.compare()
+	})
 }
 
 func TestProposalThatIsSentTwiceIsRecordedOnce(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	r.form(3)
-	ctx := testContext(t, 30*time.Second)
-	lead := r.leader(ctx)
-	l := lead.live
-	term := l.raft.CurrentTerm()
-	entry, err := fsm.EncodeCommand(set("twice", 1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	id := proposalID{run: 99, number: 1}
-	var first verdict
-	for i := range 3 {
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		r.form(3)
+		ctx := testContext(t, 30*time.Second)
+		lead := r.leader(ctx)
+		l := lead.live
+		term := l.raft.CurrentTerm()
+		entry, err := fsm.EncodeCommand(set("twice", 1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		id := proposalID{run: 99, number: 1}
+		var first verdict
+		for i := range 3 {
+			o := l.inbox.accept(term, []*outgoing{newOutgoing(id, entry)})[0]
+			<-o.done
+			if i == 0 {
+				first = o.verdict
+			}
+			if o.verdict != first || first.status != isRecorded {
+				t.Errorf("%+v, first %+v", o.verdict, first)
+			}
+		}
+		// Once it is forgotten it is refused as such, not recorded again.
+		l.inbox.mu.Lock()
+		l.inbox.turn()
+		l.inbox.turn()
+		l.inbox.mu.Unlock()
 		o := l.inbox.accept(term, []*outgoing{newOutgoing(id, entry)})[0]
 		<-o.done
-		if i == 0 {
-			first = o.verdict
+		if o.verdict.status != isForgotten {
+			t.Errorf("%+v", o.verdict)
 		}
-		if o.verdict != first || first.status != isRecorded {
-			t.Errorf("%+v, first %+v", o.verdict, first)
+		if o = l.inbox.accept(term-1, []*outgoing{newOutgoing(proposalID{99, 2}, entry)})[0]; o.verdict.status != isRefused {
+			t.Errorf("for another term: %+v", o.verdict)
 		}
-	}
-	// Once it is forgotten it is refused as such, not recorded again.
-	l.inbox.mu.Lock()
-	l.inbox.turn()
-	l.inbox.turn()
-	l.inbox.mu.Unlock()
-	o := l.inbox.accept(term, []*outgoing{newOutgoing(id, entry)})[0]
-	<-o.done
-	if o.verdict.status != isForgotten {
-		t.Errorf("%+v", o.verdict)
-	}
-	if o = l.inbox.accept(term-1, []*outgoing{newOutgoing(proposalID{99, 2}, entry)})[0]; o.verdict.status != isRefused {
-		t.Errorf("for another term: %+v", o.verdict)
-	}
-	r.compare()
+		r.compare()
+	})
 }
 
 func TestNewNodesDirectoryNeedsNoReplay(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	m := r.start("n-1", filepath.Join(t.TempDir(), "new"), "boot")
-	select {
-	case <-m.Ready():
-	default:
-		t.Error("an empty state has nothing to catch up with")
-	}
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		m := r.start("n-1", filepath.Join(t.TempDir(), "new"), "boot")
+		select {
+		case <-m.Ready():
+		default:
+			t.Error("an empty state has nothing to catch up with")
+		}
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hive/fsm"
@@ -33,11 +34,12 @@ type member struct {
 
 // rig is a group of nodes in this process.
 type rig struct {
-	t     testing.TB
-	net   *network
-	class fsm.Class
-	tune  func(*Config)
-	serve func(http.Handler) http.Handler // changes what nodes answer, if set
+	t      testing.TB
+	net    *network
+	class  fsm.Class
+	tune   func(*Config)
+	serve  func(http.Handler) http.Handler // changes what nodes answer, if set
+	settle func()                          // waits for work in flight before a node stops
 
 	mu    sync.Mutex // guards nodes
 	nodes map[fsm.NodeID]*member
@@ -45,9 +47,23 @@ type rig struct {
 
 func newRig(t testing.TB, tune func(*Config)) *rig {
 	r := &rig{t: t, net: newNetwork(), class: fsm.Index, tune: tune, nodes: make(map[fsm.NodeID]*member)}
+	r.settle = func() {}
 	t.TempDir() // the first one: what it registers removes them all, after the nodes have ended
 	t.Cleanup(r.closeAll)
 	return r
+}
+
+// simulate runs a parallel test on the fake clock of testing/synctest. Time passes only while all goroutines wait, so
+// it does not suit tests that keep a group busy, block it on a mutex or freeze a real disk. Nor does it suit those
+// that stop a node with proposals in flight: raft may never resolve their futures.
+func simulate(t *testing.T, tune func(*Config), test func(*testing.T, *rig)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // killed nodes are still shutting down
+		r := newRig(t, tune)
+		r.settle = synctest.Wait
+		test(t, r)
+	})
 }
 
 // start runs a node on dir. The boot id says which run of the machine it is on.
@@ -62,14 +78,7 @@ func (r *rig) start(id fsm.NodeID, dir, boot string) *member {
 }
 
 func (r *rig) open(id fsm.NodeID, dir, boot string) (*member, error) {
-	raw, err := r.net.listen()
-	if err != nil {
-		return nil, err
-	}
-	api, err := r.net.listen()
-	if err != nil {
-		return nil, err
-	}
+	raw, api := newListener(), newListener()
 	gone := new(atomic.Bool)
 	dial := func(ctx context.Context, to fsm.NodeID, what string) (net.Conn, error) {
 		if gone.Load() {
@@ -103,8 +112,8 @@ func (r *rig) open(id fsm.NodeID, dir, boot string) (*member, error) {
 		m.server.Handler = r.serve(m.server.Handler)
 	}
 	go m.server.Serve(api)
-	r.net.publish(id, "raw", raw.Addr().String())
-	r.net.publish(id, "api", api.Addr().String())
+	r.net.publish(id, "raw", raw)
+	r.net.publish(id, "api", api)
 	return m, nil
 }
 
@@ -161,6 +170,7 @@ func (r *rig) join(ctx context.Context, via *member, id fsm.NodeID) {
 // copy of the directory as it was then.
 func (r *rig) kill(m *member) (dir string) {
 	r.t.Helper()
+	r.settle()
 	r.mu.Lock()
 	delete(r.nodes, m.id)
 	r.mu.Unlock()
@@ -233,6 +243,7 @@ func (r *rig) forget(m *member) {
 // stop ends a node in order.
 func (r *rig) stop(m *member) {
 	r.t.Helper()
+	r.settle()
 	r.mu.Lock()
 	delete(r.nodes, m.id)
 	r.mu.Unlock()

@@ -36,36 +36,36 @@ func TestAnswersOfMembershipKeepTheirCauseOverTheWire(t *testing.T) {
 }
 
 func TestHandlerRefusesWhatIsNotARequest(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, alone)
-	m := r.form(1)[0]
-	r.leader(testContext(t, 10*time.Second))
-	h := m.Handler()
-	for _, c := range []struct {
-		method, path, body string
-		status             int
-	}{
-		{"GET", "/raft/index-0/status", "", http.StatusNotFound},
-		{"POST", "/raft/index-0/", "", http.StatusNotFound},
-		{"POST", "/raft/index-0/nothing", "", http.StatusNotFound},
-		{"POST", "/raft/control/status", "", http.StatusNotFound},
-		{"POST", "/raft/index-0/propose", "not cbor", http.StatusBadRequest},
-		{"POST", "/propose", "\xa2\x01\x01\x02\x9b\x7f\xff\xff\xff\xff\xff\xff\xff", http.StatusBadRequest},
-		{"POST", "/raft/index-0/membership", "", http.StatusBadRequest},
-		{"POST", "/raft/index-0/status", "", http.StatusOK},
-	} {
-		w := httptest.NewRecorder()
-		h.ServeHTTP(w, httptest.NewRequest(c.method, c.path, strings.NewReader(c.body)))
-		if w.Code != c.status {
-			t.Errorf("%s %s %q: %d", c.method, c.path, c.body, w.Code)
+	simulate(t, alone, func(t *testing.T, r *rig) {
+		m := r.form(1)[0]
+		r.leader(testContext(t, 10*time.Second))
+		h := m.Handler()
+		for _, c := range []struct {
+			method, path, body string
+			status             int
+		}{
+			{"GET", "/raft/index-0/status", "", http.StatusNotFound},
+			{"POST", "/raft/index-0/", "", http.StatusNotFound},
+			{"POST", "/raft/index-0/nothing", "", http.StatusNotFound},
+			{"POST", "/raft/control/status", "", http.StatusNotFound},
+			{"POST", "/raft/index-0/propose", "not cbor", http.StatusBadRequest},
+			{"POST", "/propose", "\xa2\x01\x01\x02\x9b\x7f\xff\xff\xff\xff\xff\xff\xff", http.StatusBadRequest},
+			{"POST", "/raft/index-0/membership", "", http.StatusBadRequest},
+			{"POST", "/raft/index-0/status", "", http.StatusOK},
+		} {
+			w := httptest.NewRecorder()
+			h.ServeHTTP(w, httptest.NewRequest(c.method, c.path, strings.NewReader(c.body)))
+			if w.Code != c.status {
+				t.Errorf("%s %s %q: %d", c.method, c.path, c.body, w.Code)
+			}
 		}
-	}
-	w := httptest.NewRecorder()
-	endless := io.LimitReader(zeros{}, 64<<20)
-	h.ServeHTTP(w, httptest.NewRequest("POST", "/raft/index-0/propose", endless))
-	if w.Code != http.StatusRequestEntityTooLarge {
-		t.Errorf("64 MiB: %d", w.Code)
-	}
+		w := httptest.NewRecorder()
+		endless := io.LimitReader(zeros{}, 64<<20)
+		h.ServeHTTP(w, httptest.NewRequest("POST", "/raft/index-0/propose", endless))
+		if w.Code != http.StatusRequestEntityTooLarge {
+			t.Errorf("64 MiB: %d", w.Code)
+		}
+	})
 }
 
 type zeros struct{}
@@ -76,24 +76,24 @@ func (zeros) Read(p []byte) (int, error) {
 }
 
 func TestRandomBytesFromAPeerStopNothing(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, nil)
-	nodes := r.form(3)
-	ctx := testContext(t, 30*time.Second)
-	for i := range 64 {
-		conn, err := r.net.dial(ctx, "n-1", "n-2", "raw")
-		if err != nil {
+	simulate(t, nil, func(t *testing.T, r *rig) {
+		nodes := r.form(3)
+		ctx := testContext(t, 30*time.Second)
+		for i := range 64 {
+			conn, err := r.net.dial(ctx, "n-1", "n-2", "raw")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := conn.Write(append([]byte{byte(i % 8)}, bytes.Repeat([]byte{byte(i * 37), 0xc1, 0xdf}, 40)...)); err != nil {
+				t.Log(err)
+			}
+			conn.Close()
+		}
+		if err := nodes[1].Propose(ctx, set("b", 1)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := conn.Write(append([]byte{byte(i % 8)}, bytes.Repeat([]byte{byte(i * 37), 0xc1, 0xdf}, 40)...)); err != nil {
-			t.Log(err)
-		}
-		conn.Close()
-	}
-	if err := nodes[1].Propose(ctx, set("b", 1)); err != nil {
-		t.Fatal(err)
-	}
-	r.compare()
+		r.compare()
+	})
 }
 
 func FuzzRequests(f *testing.F) {
