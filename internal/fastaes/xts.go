@@ -1,11 +1,16 @@
+// Package fastaes implements AES-256-XTS for volumes. On amd64 it encrypts eight blocks at a time with AES-NI, where
+// golang.org/x/crypto/xts encrypts one. That more than halves the CPU time of a write to an encrypted volume. No branch
+// or address in the assembly depends on keys or data.
+//
+// Other CPUs, FIPS 140 mode and the build tag purego use golang.org/x/crypto/xts.
 package fastaes
 
 import (
 	"crypto/aes"
-	"crypto/cipher"
-	"crypto/subtle"
-	"encoding/binary"
 	"fmt"
+	"unsafe"
+
+	"golang.org/x/crypto/xts"
 )
 
 // SectorSize is the size of XTS's data units.
@@ -37,7 +42,7 @@ func (x *XTS) Encrypt(dst, src []byte, first uint64) { x.encrypt.run(dst, src, f
 func (x *XTS) Decrypt(dst, src []byte, first uint64) { x.decrypt.run(dst, src, first) }
 
 func (k xtsKernel) run(dst, src []byte, first uint64) {
-	if len(src)%SectorSize != 0 || len(dst) < len(src) || shifted(dst[:len(src)], src) {
+	if len(src)%SectorSize != 0 || len(dst) < len(src) || inexactOverlap(dst[:len(src)], src) {
 		panic("fastaes: XTS needs whole sectors, and room for them that is the input's or does not overlap it")
 	}
 	if len(src) > 0 {
@@ -45,42 +50,27 @@ func (k xtsKernel) run(dst, src []byte, first uint64) {
 	}
 }
 
+// inexactOverlap reports whether a and b share memory at different offsets. The cipher would overwrite its input.
+func inexactOverlap(a, b []byte) bool {
+	if len(a) == 0 || len(b) == 0 {
+		return false
+	}
+	x, y := uintptr(unsafe.Pointer(&a[0])), uintptr(unsafe.Pointer(&b[0]))
+	return x != y && x < y+uintptr(len(b)) && y < x+uintptr(len(a))
+}
+
 func portableXTS(key []byte) (*XTS, error) {
-	data, err := aes.NewCipher(key[:xtsKeySize/2])
+	c, err := xts.NewCipher(aes.NewCipher, key)
 	if err != nil {
 		return nil, err
 	}
-	tweak, err := aes.NewCipher(key[xtsKeySize/2:])
-	return &XTS{portableKernel(tweak, data.Encrypt), portableKernel(tweak, data.Decrypt)}, err
+	return &XTS{eachSector(c.Encrypt), eachSector(c.Decrypt)}, nil
 }
 
-// portableKernel takes each step for a whole sector, so that the processor works on several of its blocks at once.
-func portableKernel(tweak cipher.Block, crypt func(dst, src []byte)) xtsKernel {
-	return func(dst, src []byte, first uint64) {
-		mask := new([SectorSize]byte)
-		for n := 0; n < len(src); n, first = n+SectorSize, first+1 {
-			tweaks(mask, tweak, first)
-			out := dst[n : n+SectorSize]
-			subtle.XORBytes(out, src[n:n+SectorSize], mask[:])
-			for i := 0; i < SectorSize; i += aes.BlockSize {
-				b := out[i : i+aes.BlockSize]
-				crypt(b, b)
-			}
-			subtle.XORBytes(out, out, mask[:])
+func eachSector(crypt func(dst, src []byte, sector uint64)) xtsKernel {
+	return func(dst, src []byte, sector uint64) {
+		for at := 0; at < len(src); at, sector = at+SectorSize, sector+1 {
+			crypt(dst[at:at+SectorSize], src[at:at+SectorSize], sector)
 		}
-	}
-}
-
-// tweaks computes those of all blocks of a sector. Each is the one before it times x in GF(2^128).
-func tweaks(out *[SectorSize]byte, key cipher.Block, sector uint64) {
-	le := binary.LittleEndian
-	le.PutUint64(out[:], sector)
-	le.PutUint64(out[8:], 0)
-	key.Encrypt(out[:], out[:])
-	low, high := le.Uint64(out[:]), le.Uint64(out[8:])
-	for i := aes.BlockSize; i < SectorSize; i += aes.BlockSize {
-		low, high = low<<1^0x87&-(high>>63), high<<1|low>>63 // without a branch, whose time would tell of the key
-		le.PutUint64(out[i:], low)
-		le.PutUint64(out[i+8:], high)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build !purego
+
 #include "textflag.h"
 
 // Eight blocks, in X0 to X7, go through the rounds together. Their tweaks wait on the stack. AX points to the keys for the data, BX to

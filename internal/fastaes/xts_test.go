@@ -3,12 +3,60 @@ package fastaes
 import (
 	"bytes"
 	"crypto/aes"
+	"encoding/hex"
+	"errors"
+	"math/rand/v2"
+	"os"
+	"strings"
 	"testing"
 
 	"golang.org/x/crypto/xts"
 )
 
 var xtsKinds = map[string]func([]byte) (*XTS, error){"fastest": NewXTS, "portable": portableXTS}
+
+func noise(seed uint64, n int) []byte {
+	b, r := make([]byte, n), rand.New(rand.NewPCG(seed, uint64(n)))
+	for i := range b {
+		b[i] = byte(r.Uint32())
+	}
+	return b
+}
+
+func panics(do func()) (did bool) {
+	defer func() { did = recover() != nil }()
+	do()
+	return false
+}
+
+// The vector is from IEEE P1619/D16, Annex B, as quoted in the tests of golang.org/x/crypto/xts.
+func TestXTSMatchesIEEE1619(t *testing.T) {
+	key, errKey := hex.DecodeString("2718281828459045235360287471352662497757247093699959574966967627" +
+		"3141592653589793238462643383279502884197169399375105820974944592")
+	text, errFile := os.ReadFile("testdata/ieee1619-aes256.hex")
+	want, errHex := hex.DecodeString(strings.ReplaceAll(string(text), "\n", ""))
+	if err := errors.Join(errKey, errFile, errHex); err != nil {
+		t.Fatal(err)
+	}
+	const sector = 0xff
+	plain := make([]byte, SectorSize)
+	for i := range plain {
+		plain[i] = byte(i)
+	}
+	for name, newXTS := range xtsKinds {
+		x, err := newXTS(key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := make([]byte, SectorSize)
+		if x.Encrypt(got, plain, sector); !bytes.Equal(got, want) {
+			t.Errorf("%s: ciphertext %x", name, got)
+		}
+		if x.Decrypt(got, want, sector); !bytes.Equal(got, plain) {
+			t.Errorf("%s: plaintext %x", name, got)
+		}
+	}
+}
 
 func TestXTSIsThatOfTheReference(t *testing.T) {
 	for name, newXTS := range xtsKinds {
