@@ -88,7 +88,8 @@ func (c *Config) defaults() {
 	}
 	set(&c.Timing.Heartbeat, 600*time.Millisecond)
 	set(&c.Timing.Lease, c.Timing.Heartbeat)
-	set(&c.Timing.Commit, raft.DefaultConfig().CommitTimeout)
+	// raft's 50 ms would cost an idle leader half as much CPU time again, and no request waits for it.
+	set(&c.Timing.Commit, 250*time.Millisecond)
 	set(&c.Timing.RPC, 5*time.Second)
 	set(&c.Timing.Disk, 2*time.Second)
 	set(&c.Snapshots.Interval, 30*time.Second)

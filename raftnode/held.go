@@ -27,7 +27,8 @@ type held struct {
 }
 
 const (
-	// applyWithin is for how long the followers of an index group may hold entries back.
+	// applyWithin is for how long the followers of an index group may hold entries back, and for how long its leader may keep a
+	// commit from them.
 	applyWithin = 25 * time.Millisecond
 	// maxHeld is how many entries are held back at most.
 	maxHeld = 4 * maxBatch

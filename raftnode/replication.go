@@ -3,6 +3,7 @@ package raftnode
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -86,17 +87,19 @@ func (n *notifier) announce(node fsm.NodeID) {
 	}
 }
 
-// announceCommits announces every commit of the control group, because agents act on its state. In an index group,
-// only a follower that proposes or reads gets a notice.
+// announceCommits announces commits to all followers. Index groups batch the notices for applyWithin: a follower that
+// proposes or reads gets its own at once.
 func (g *Group) announceCommits(l *live) {
-	if g.cfg.Class != fsm.Control {
-		return
-	}
 	for {
 		applied := g.applier.moved.wait()
 		l.notifier.announce("")
 		select {
 		case <-applied:
+		case <-l.ctx.Done():
+			return
+		}
+		select {
+		case <-time.After(g.cfg.patience):
 		case <-l.ctx.Done():
 			return
 		}

@@ -133,9 +133,9 @@ func TestNodeThatWasAwayCatchesUpInAnIdleGroup(t *testing.T) {
 			last := lead.live.raft.LastIndex()
 			time.Sleep(away)
 			back := r.start(m.id, dir, m.boot)
-			time.Sleep(time.Second)
+			time.Sleep(2 * time.Second)
 			if get(t, back, "b") != uint64(away) {
-				t.Errorf("away for %v: not caught up after a second", away)
+				t.Errorf("away for %v: not caught up after 2 s", away)
 			}
 			if now := lead.live.raft.LastIndex(); now != last {
 				t.Errorf("the idle log grew from %d to %d", last, now)

@@ -135,7 +135,7 @@ func (s *subject) has(nodes int) bool {
 	return nodes == 0 || s.Cluster != nil && len(s.Nodes) >= nodes
 }
 
-// A cluster is idle some time after it has formed: a daemon keeps to one processor after ten quiet seconds.
+// A cluster is idle some time after it has formed.
 const (
 	untilIdle = 15 * time.Second
 	idleFor   = 20 * time.Second
