@@ -11,13 +11,8 @@ import (
 	"hive/internal/tick"
 	"hive/node/admin"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 )
-
-// HostAddress is an IP address of one of the host's interfaces.
-type HostAddress struct {
-	IP        netip.Addr `json:"ip"`
-	Interface string     `json:"interface"`
-}
 
 // addressesOn returns the IP addresses of an interface.
 func addressesOn(ifc *net.Interface) (ips []netip.Addr, err error) {
@@ -31,22 +26,22 @@ func addressesOn(ifc *net.Interface) (ips []netip.Addr, err error) {
 }
 
 // locate finds the interface that has ip. It returns the zero value if none has.
-func locate(ip netip.Addr) (HostAddress, error) {
+func locate(ip netip.Addr) (nodedir.HostAddress, error) {
 	all, err := net.Interfaces()
 	for _, ifc := range all {
 		ips, err := addressesOn(&ifc)
 		if err != nil {
-			return HostAddress{}, err
+			return nodedir.HostAddress{}, err
 		}
 		if slices.Contains(ips, ip) {
-			return HostAddress{ip, ifc.Name}, nil
+			return nodedir.HostAddress{IP: ip, Interface: ifc.Name}, nil
 		}
 	}
-	return HostAddress{}, err
+	return nodedir.HostAddress{}, err
 }
 
 // successor returns the address that has replaced a on its interface, or "" unless there is exactly one candidate.
-func (a HostAddress) successor() string {
+func successor(a nodedir.HostAddress) string {
 	ifc, err := net.InterfaceByName(a.Interface)
 	if err != nil {
 		return ""
@@ -62,7 +57,7 @@ func (a HostAddress) successor() string {
 // followAddress checks the node's address when it starts. A node that listens on all addresses advertises the new
 // address of its interface if the old one is gone, as after a new DHCP lease. node.json keeps the operator's choice.
 func (n *Node) followAddress() error {
-	if err := usable(n.cfg.Bind); err != nil {
+	if err := nodedir.CheckLocalAddress(n.cfg.Bind); err != nil {
 		return fmt.Errorf("%w: if its address has changed, run `hive config bind=NEW-IP --hive-dir %s`", err, n.opts.Dir)
 	}
 	ip, err := netip.ParseAddr(n.cfg.Advertise)
@@ -75,11 +70,11 @@ func (n *Node) followAddress() error {
 		return fmt.Errorf("list the host's addresses: %w", err)
 	case at.IP.IsValid() && at != n.cfg.SeenAt:
 		n.cfg.SeenAt = at
-		if err := n.dir.alone(func() error { return n.rewriteConfig(func(c *Config) { c.SeenAt = at }) }); err != nil {
+		if err := n.dir.UpdateConfig(func(c *nodedir.Config) { c.SeenAt = at }); err != nil {
 			n.log.Warn("cannot record the interface of this node's address", "err", err) // a full disk must not stop the start
 		}
 	case !at.IP.IsValid() && n.cfg.SeenAt.IP == ip && n.cfg.Bind == "" && n.opts.Advertise == "":
-		if next := n.cfg.SeenAt.successor(); next != "" {
+		if next := successor(n.cfg.SeenAt); next != "" {
 			n.formerAddress, n.cfg.Advertise = n.cfg.Advertise, next
 		}
 	}
@@ -92,7 +87,7 @@ func (n *Node) addressTroubles() []admin.Trouble {
 	if err != nil {
 		return nil
 	}
-	if usable(n.cfg.Advertise) == nil {
+	if nodedir.CheckLocalAddress(n.cfg.Advertise) == nil {
 		if n.formerAddress == "" {
 			return nil
 		}
@@ -107,7 +102,7 @@ func (n *Node) addressTroubles() []admin.Trouble {
 		return nil
 	}
 	cause := n.cfg.Advertise
-	if next := n.cfg.SeenAt.successor(); next != "" {
+	if next := successor(n.cfg.SeenAt); next != "" {
 		cause += fmt.Sprintf(" (%s now has %s)", n.cfg.SeenAt.Interface, next)
 	}
 	return []admin.Trouble{{Kind: admin.TroubleAddressGone, Cause: cause}}

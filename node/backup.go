@@ -9,13 +9,14 @@ import (
 	"hive/fsm"
 	"hive/internal/tick"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
+	"hive/node/cluster"
 )
 
 // backups implements operator.Backups.
 type backups struct{ n *Node }
 
-func (b backups) CheckRecipient(recipient string) error { return backup.CheckRecipient(recipient) }
+func (b backups) CheckRecipient(recipient string) error { return archive.CheckRecipient(recipient) }
 
 // Create writes a backup from this node.
 func (b backups) Create(ctx context.Context, plan fsm.BackupPlan, did func(string)) (out admin.Backup, err error) {
@@ -32,7 +33,7 @@ func (b backups) Create(ctx context.Context, plan fsm.BackupPlan, did func(strin
 	var late []admin.LateVolume
 	if plan.Data {
 		var end func() error
-		if end, err = backup.Begin(ctx, to, n.cfg.ClusterID, n.clock.Now()); err != nil {
+		if end, err = archive.Begin(ctx, to, n.cfg.ClusterID, n.clock.Now()); err != nil {
 			return out, err
 		}
 		defer func() { err = errors.Join(err, end()) }()
@@ -47,8 +48,8 @@ func (b backups) Create(ctx context.Context, plan fsm.BackupPlan, did func(strin
 		return out, err
 	}
 	taken := n.clock.Now()
-	m, err := backup.Create(ctx, to, backup.Options{
-		Cluster: n.cfg.ClusterID, Region: n.cfg.Region, Version: Version, Recipient: plan.Recipient, SealKey: n.box.Keys(),
+	m, err := archive.Create(ctx, to, archive.Options{
+		Cluster: n.cfg.ClusterID, Region: n.cfg.Region, Version: cluster.Version, Recipient: plan.Recipient, SealKey: n.box.Keys(),
 		States: states, Data: data, Created: created, Taken: taken, Spool: n.opts.Dir, Progress: did,
 	})
 	if err != nil {
@@ -69,7 +70,7 @@ func (b backups) Create(ctx context.Context, plan fsm.BackupPlan, did func(strin
 }
 
 // backupStore returns the store at a place.
-func (n *Node) backupStore(p fsm.BackupPlace) (backup.Store, error) {
+func (n *Node) backupStore(p fsm.BackupPlace) (archive.Store, error) {
 	secret := []byte(nil)
 	if p.Bucket != "" {
 		var err error
@@ -77,8 +78,8 @@ func (n *Node) backupStore(p fsm.BackupPlace) (backup.Store, error) {
 			return nil, fmt.Errorf("secret key of the place for backups: %w", err)
 		}
 	}
-	store, err := backup.At(p, string(secret))
-	if bucket, ok := store.(*backup.Bucket); ok {
+	store, err := archive.At(p, string(secret))
+	if bucket, ok := store.(*archive.Bucket); ok {
 		bucket.Clock = n.clock.Now
 	}
 	return store, err
@@ -86,19 +87,10 @@ func (n *Node) backupStore(p fsm.BackupPlace) (backup.Store, error) {
 
 // changeBackupPlan records what became of the plan's last backup.
 func (n *Node) changeBackupPlan(ctx context.Context, change func(*fsm.BackupPlan)) error {
-	var cmd fsm.Command
-	err := n.control.View(func(v *fsm.View) error {
-		d := fsm.NewDraft(v)
+	return cluster.Update(ctx, n.control, func(d *fsm.Draft) error {
 		fsm.ChangeBackupPlan(d, change)
-		cmd = d.Command()
 		return nil
 	})
-	if err != nil || cmd == nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
-	defer cancel()
-	return n.control.Propose(ctx, cmd)
 }
 
 // Backups that the plan asks for.
@@ -185,7 +177,7 @@ func (b backups) prune(ctx context.Context, plan fsm.BackupPlan, did func(string
 	if err != nil {
 		return err
 	}
-	all, err := backup.List(ctx, from)
+	all, err := archive.List(ctx, from)
 	if err != nil {
 		return fmt.Errorf("delete old backups: %w", err)
 	}
@@ -194,7 +186,7 @@ func (b backups) prune(ctx context.Context, plan fsm.BackupPlan, did func(string
 			plan.Keep++ // a backup that a wrong clock has dated in the future must not displace newer ones
 		}
 	}
-	gone, err := backup.Prune(ctx, from, b.n.cfg.ClusterID, plan.Keep)
+	gone, err := archive.Prune(ctx, from, b.n.cfg.ClusterID, plan.Keep)
 	for _, name := range gone {
 		did("deleted " + name)
 	}

@@ -23,9 +23,9 @@ import (
 
 	"hive/fsm"
 	"hive/internal/awscall"
-	"hive/node"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
+	"hive/node/cluster"
 	"hive/node/testcluster"
 )
 
@@ -36,7 +36,7 @@ type tenant struct {
 }
 
 func newTenant(n *testcluster.Node, accessKey, secret string) tenant {
-	at, keys := aws.String("http://"+net.JoinHostPort(n.IP, node.APIPort)), credentials.NewStaticCredentialsProvider(accessKey, secret, "")
+	at, keys := aws.String("http://"+net.JoinHostPort(n.IP, cluster.APIPort)), credentials.NewStaticCredentialsProvider(accessKey, secret, "")
 	return tenant{
 		iam.New(iam.Options{Region: testcluster.Region, BaseEndpoint: at, Credentials: keys}),
 		s3.New(s3.Options{Region: testcluster.Region, BaseEndpoint: at, Credentials: keys, UsePathStyle: true}),
@@ -66,9 +66,9 @@ func createBackup(t *testing.T, c *testcluster.Cluster, dir string) (made admin.
 	return made
 }
 
-func newKey(t *testing.T, c *testcluster.Cluster) backup.Key {
+func newKey(t *testing.T, c *testcluster.Cluster) archive.Key {
 	t.Helper()
-	key, err := backup.NewKey()
+	key, err := archive.NewKey()
 	if err == nil {
 		err = c.Nodes[0].Admin.Do(t.Context(), "PUT", "/v1/backup/recipient", admin.BackupRecipient{Recipient: key.Recipient()}, nil)
 	}
@@ -79,10 +79,10 @@ func newKey(t *testing.T, c *testcluster.Cluster) backup.Key {
 }
 
 // scheduleTo has the cluster save itself into one of its own buckets, and waits for the first backup.
-func scheduleTo(t *testing.T, c *testcluster.Cluster, bucket string, keys awscall.Config) backup.Store {
+func scheduleTo(t *testing.T, c *testcluster.Cluster, bucket string, keys awscall.Config) archive.Store {
 	t.Helper()
 	to := admin.BackupPlace{
-		Endpoint: "http://" + net.JoinHostPort(c.Nodes[0].IP, node.APIPort), Region: testcluster.Region, Bucket: bucket, Prefix: "saved",
+		Endpoint: "http://" + net.JoinHostPort(c.Nodes[0].IP, cluster.APIPort), Region: testcluster.Region, Bucket: bucket, Prefix: "saved",
 		AccessKey: keys.AccessKey, SecretKey: keys.SecretKey,
 	}
 	var plan admin.BackupPlan
@@ -96,7 +96,7 @@ func scheduleTo(t *testing.T, c *testcluster.Cluster, bucket string, keys awscal
 		}
 		return err
 	})
-	at, err := backup.At(fsm.BackupPlace{
+	at, err := archive.At(fsm.BackupPlace{
 		Endpoint: to.Endpoint, Region: to.Region, Bucket: bucket, Prefix: "saved/", AccessKey: keys.AccessKey,
 	}, keys.SecretKey)
 	if err != nil {
@@ -106,7 +106,7 @@ func scheduleTo(t *testing.T, c *testcluster.Cluster, bucket string, keys awscal
 }
 
 // fill brings the content of objects back.
-func fill(t *testing.T, n *testcluster.Node, from *backup.Opened) (count int) {
+func fill(t *testing.T, n *testcluster.Node, from *archive.Opened) (count int) {
 	t.Helper()
 	err := n.Admin.Lines(t.Context(), "/v1/backup/lost", func(line []byte) error {
 		var lost admin.LostBlob
@@ -128,9 +128,9 @@ func fill(t *testing.T, n *testcluster.Node, from *backup.Opened) (count int) {
 	return count
 }
 
-func openBackup(t *testing.T, dir, name string, key backup.Key) *backup.Opened {
+func openBackup(t *testing.T, dir, name string, key archive.Key) *archive.Opened {
 	t.Helper()
-	b, err := backup.Open(t.Context(), backup.Directory(dir), name, key)
+	b, err := archive.Open(t.Context(), archive.Directory(dir), name, key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,11 +176,11 @@ func TestANewClusterHasWhatTheBackupHas(t *testing.T) {
 	key := newKey(t, old)
 	at := scheduleTo(t, old, "kept-0", keys)
 	root.bucket(t, "later")
-	b, err := backup.Open(ctx, at, backup.Latest, key)
+	b, err := archive.Open(ctx, at, archive.Latest, key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	content, err := b.Verify(ctx, func(backup.Part) {})
+	content, err := b.Verify(ctx, func(archive.Part) {})
 	if err != nil || content.Accounts != 1 || content.Buckets != 5 {
 		t.Fatal(content, err)
 	}
@@ -260,10 +260,10 @@ func TestABackupIsOfOneMoment(t *testing.T) {
 	writers.Wait()
 	t.Logf("changes waited for %.1f ms", made.Held)
 
-	b := openBackup(t, dir, backup.Latest, key)
+	b := openBackup(t, dir, archive.Latest, key)
 	buckets := map[fsm.BucketName]bool{}
 	for _, p := range b.Groups() { // the control group is the first
-		m, err := backup.OpenState(filepath.Join(t.TempDir(), "state"), p.Group)
+		m, err := archive.OpenState(filepath.Join(t.TempDir(), "state"), p.Group)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,7 +15,7 @@ import (
 
 	"hive/fsm"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 	"hive/node/testcluster"
 )
 
@@ -35,7 +35,7 @@ func TestColdObjectsComeBackFromABackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	key, dir := newKey(t, old), t.TempDir()
-	var saved *backup.Opened
+	var saved *archive.Opened
 	testcluster.Eventually(t, "a backup with a cold blob", func() error {
 		var made admin.Backup
 		err := operator.Stream(ctx, "POST", "/v1/backups", admin.BackupRequest{To: &admin.BackupPlace{Directory: dir}, Data: true}, func(p admin.Progress) {
@@ -70,13 +70,13 @@ func TestColdObjectsComeBackFromABackup(t *testing.T) {
 }
 
 // hasColdBlob returns an error unless the object "cold" has six data shards in a backup.
-func hasColdBlob(t *testing.T, saved *backup.Opened) error {
+func hasColdBlob(t *testing.T, saved *archive.Opened) error {
 	var blob *fsm.BlobRef
 	for _, p := range saved.Groups() {
 		if p.Group == fsm.ControlGroup {
 			continue
 		}
-		m := must(backup.OpenState(filepath.Join(t.TempDir(), "state"), p.Group))
+		m := must(archive.OpenState(filepath.Join(t.TempDir(), "state"), p.Group))
 		err := saved.Load(t.Context(), p, m)
 		if err == nil {
 			err = m.View(func(v *fsm.View) error {

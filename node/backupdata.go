@@ -11,11 +11,12 @@ import (
 
 	"hive/fsm"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
+	"hive/node/internal/httpjson"
 	"hive/shard"
 )
 
-// savedBlobs implements backup.Blobs.
+// savedBlobs implements archive.Blobs.
 type savedBlobs struct{ *shard.Store }
 
 func (s savedBlobs) KeyHash(ctx context.Context, ref fsm.BlobRef) ([32]byte, error) {
@@ -26,17 +27,17 @@ func (savedBlobs) Gone(err error) bool {
 	return errors.Is(err, shard.ErrLost) || errors.Is(err, shard.ErrNotFound)
 }
 
-// saveData sends the content for the backup with a name. See backup.Options.
-type saveData func(ctx context.Context, name string) (*backup.Data, error)
+// saveData sends the content for the backup with a name. See archive.Options.
+type saveData func(ctx context.Context, name string) (*archive.Data, error)
 
 // dataOf begins to save the content of objects and volumes. Blobs are sent before the states are read. So those that are deleted soon after
 // that moment are there too. finish sends what has come since. late are the volumes that are not saved as they are now.
-func (n *Node) dataOf(ctx context.Context, to backup.Store, plan fsm.BackupPlan, did func(string)) (finish saveData, late []admin.LateVolume, err error) {
-	store, err := started(ctx, &n.blobs.store)
+func (n *Node) dataOf(ctx context.Context, to archive.Store, plan fsm.BackupPlan, did func(string)) (finish saveData, late []admin.LateVolume, err error) {
+	store, err := n.blobs.store.Wait(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	sender, err := backup.NewSender(ctx, to, plan.Recipient, n.opts.Dir)
+	sender, err := archive.NewSender(ctx, to, plan.Recipient, n.opts.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -52,7 +53,7 @@ func (n *Node) dataOf(ctx context.Context, to backup.Store, plan fsm.BackupPlan,
 	if err := sender.Send(ctx, from, did); err != nil { // the chunks of the checkpoints, before others take their place
 		return nil, nil, err
 	}
-	return func(ctx context.Context, name string) (*backup.Data, error) {
+	return func(ctx context.Context, name string) (*archive.Data, error) {
 		if err := sender.Send(ctx, from, did); err != nil {
 			return nil, err
 		}
@@ -62,13 +63,13 @@ func (n *Node) dataOf(ctx context.Context, to backup.Store, plan fsm.BackupPlan,
 
 // serveLostBlobs lists the blobs that cannot be read because too few of their shards are there, one a line.
 func (n *Node) serveLostBlobs(w http.ResponseWriter, r *http.Request) {
-	store, err := started(r.Context(), &n.blobs.store)
+	store, err := n.blobs.store.Wait(r.Context())
 	if err != nil {
-		n.refuse(w, http.StatusConflict, err)
+		httpjson.Error(w, n.log, http.StatusConflict, err)
 		return
 	}
 	if err := n.awaitPlaces(r.Context(), store); err != nil {
-		n.refuse(w, http.StatusConflict, err)
+		httpjson.Error(w, n.log, http.StatusConflict, err)
 		return
 	}
 	out, flush := json.NewEncoder(w), http.NewResponseController(w)
@@ -144,9 +145,9 @@ func (n *Node) awaitPlaces(ctx context.Context, store *shard.Store) error {
 
 // takeBlob stores the content of a lost blob. The body has the hash of its key in front.
 func (n *Node) takeBlob(w http.ResponseWriter, r *http.Request) {
-	store, err := started(r.Context(), &n.blobs.store)
+	store, err := n.blobs.store.Wait(r.Context())
 	if err != nil {
-		n.refuse(w, http.StatusConflict, err)
+		httpjson.Error(w, n.log, http.StatusConflict, err)
 		return
 	}
 	var lost admin.LostBlob
@@ -161,12 +162,12 @@ func (n *Node) takeBlob(w http.ResponseWriter, r *http.Request) {
 		_, err = io.ReadFull(r.Body, key[:])
 	}
 	if err != nil {
-		n.refuse(w, http.StatusBadRequest, fmt.Errorf("this is no blob: %w", err))
+		httpjson.Error(w, n.log, http.StatusBadRequest, fmt.Errorf("this is no blob: %w", err))
 		return
 	}
 	if err := store.WriteAgain(r.Context(), ref, key, r.Body); err != nil {
-		n.refuse(w, http.StatusConflict, err)
+		httpjson.Error(w, n.log, http.StatusConflict, err)
 		return
 	}
-	n.sendJSON(w, struct{}{})
+	httpjson.Write(w, n.log, struct{}{})
 }

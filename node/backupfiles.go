@@ -1,25 +1,15 @@
 package node
 
 import (
-	"encoding/json"
 	"errors"
 	"io"
 	"io/fs"
 	"net/http"
 
 	"hive/fsm"
-	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
+	"hive/node/internal/httpjson"
 )
-
-// refuse answers a client of the admin socket with an error.
-func (n *Node) refuse(w http.ResponseWriter, status int, err error) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	if err := json.NewEncoder(w).Encode(admin.Error{Message: err.Error()}); err != nil {
-		n.log.Debug("admin answer", "err", err)
-	}
-}
 
 // serveBackupFiles hands operators the files of the backups at the place of the plan, whose credentials only nodes have. Without a name, it
 // lists them.
@@ -29,35 +19,35 @@ func (n *Node) serveBackupFiles(w http.ResponseWriter, r *http.Request) {
 	if err == nil && plan.To.Directory == "" && plan.To.Bucket == "" {
 		err = errors.New("there is no place for backups yet: name one with --from, or for good with `hive backup schedule`")
 	}
-	var from backup.Store
+	var from archive.Store
 	if err == nil {
 		from, err = n.backupStore(plan.To)
 	}
 	if err != nil {
-		n.refuse(w, http.StatusConflict, err)
+		httpjson.Error(w, n.log, http.StatusConflict, err)
 		return
 	}
 	name := r.PathValue("name")
 	if name == "" {
 		files, err := from.List(r.Context(), r.URL.Query().Get("prefix"))
 		if err != nil {
-			n.refuse(w, http.StatusConflict, err)
+			httpjson.Error(w, n.log, http.StatusConflict, err)
 			return
 		}
-		n.sendJSON(w, files)
+		httpjson.Write(w, n.log, files)
 		return
 	}
 	if !fs.ValidPath(name) {
-		n.refuse(w, http.StatusBadRequest, errors.New("no file of a backup has this name"))
+		httpjson.Error(w, n.log, http.StatusBadRequest, errors.New("no file of a backup has this name"))
 		return
 	}
 	file, err := from.Get(r.Context(), name)
 	if errors.Is(err, fs.ErrNotExist) {
-		n.refuse(w, http.StatusNotFound, err)
+		httpjson.Error(w, n.log, http.StatusNotFound, err)
 		return
 	}
 	if err != nil {
-		n.refuse(w, http.StatusConflict, err)
+		httpjson.Error(w, n.log, http.StatusConflict, err)
 		return
 	}
 	defer file.Close()

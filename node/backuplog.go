@@ -11,7 +11,8 @@ import (
 	"hive/fsm"
 	"hive/internal/supervise"
 	"hive/internal/tick"
-	"hive/node/backup"
+	"hive/node/backup/archive"
+	"hive/node/cluster"
 	"hive/raftnode"
 )
 
@@ -22,14 +23,14 @@ type logSaver struct {
 	wake chan struct{} // has room for one: send now
 
 	mu     sync.Mutex // guards the fields below
-	log    *backup.Log
-	cfg    backup.LogConfig
+	log    *archive.Log
+	cfg    archive.LogConfig
 	plan   fsm.BackupPlan
-	sealed []*backup.Segment // that are not stored yet
-	room   int64             // of sealed
-	next   time.Time         // when the open segment ends
-	blobs  []fsm.BlobRef     // that are not sent yet
-	failed time.Time         // since when nothing can be sent; zero: it can
+	sealed []*archive.Segment // that are not stored yet
+	room   int64              // of sealed
+	next   time.Time          // when the open segment ends
+	blobs  []fsm.BlobRef      // that are not sent yet
+	failed time.Time          // since when nothing can be sent; zero: it can
 }
 
 const (
@@ -114,13 +115,13 @@ func (s *logSaver) beginLocked(ctx context.Context) (active bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	s.cfg = backup.LogConfig{
-		To: to, Cluster: s.n.cfg.ClusterID, Version: Version, Recipient: plan.Recipient, Spool: s.n.opts.Dir,
+	s.cfg = archive.LogConfig{
+		To: to, Cluster: s.n.cfg.ClusterID, Version: cluster.Version, Recipient: plan.Recipient, Spool: s.n.opts.Dir,
 		SealKeys: s.n.box.Keys,
 	}
 	ctx, cancel := context.WithTimeout(ctx, logPatience)
 	defer cancel()
-	log, err := backup.OpenLog(ctx, s.cfg)
+	log, err := archive.OpenLog(ctx, s.cfg)
 	if err != nil {
 		return false, err
 	}
@@ -139,9 +140,9 @@ func samePlace(a, b fsm.BackupPlace) bool {
 
 // skipLocked goes on with what comes from now on. Entries are missing then, and a new backup is due.
 func (s *logSaver) skipLocked() error {
-	groups := make([]backup.Span, len(s.n.groups))
+	groups := make([]archive.Span, len(s.n.groups))
 	for i, g := range s.n.groups {
-		groups[i] = backup.Span{Group: g.id, To: g.Applied()}
+		groups[i] = archive.Span{Group: g.id, To: g.Applied()}
 	}
 	segment, err := s.log.Begin(groups, s.n.clock.Now())
 	if err != nil {
@@ -194,7 +195,7 @@ func (s *logSaver) endLocked(ctx context.Context) error {
 	if s.room > sealedMax {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	now := s.n.clock.Now()
 	if err := s.n.catchUp(ctx); err != nil {
@@ -213,7 +214,7 @@ func (s *logSaver) endLocked(ctx context.Context) error {
 	return nil
 }
 
-func (s *logSaver) keepLocked(segment *backup.Segment) {
+func (s *logSaver) keepLocked(segment *archive.Segment) {
 	s.sealed, s.room = append(s.sealed, segment), s.room+segment.Size()
 	select {
 	case s.wake <- struct{}{}:
@@ -267,7 +268,7 @@ func (s *logSaver) sendAll(ctx context.Context) {
 	}
 }
 
-func (s *logSaver) first() *backup.Segment {
+func (s *logSaver) first() *archive.Segment {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.sealed) == 0 {
@@ -290,7 +291,7 @@ func (s *logSaver) send(ctx context.Context) error {
 	return nil
 }
 
-func (s *logSaver) sent(segment *backup.Segment) {
+func (s *logSaver) sent(segment *archive.Segment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.sealed) == 0 || s.sealed[0] != segment {
@@ -317,7 +318,7 @@ func (s *logSaver) sendBlobs(ctx context.Context) error {
 		if len(some) == 0 {
 			return nil
 		}
-		left, err := backup.SendBlobs(ctx, to, savedBlobs{store}, some)
+		left, err := archive.SendBlobs(ctx, to, savedBlobs{store}, some)
 		s.mu.Lock()
 		if len(s.blobs) > 0 && s.blobs[0].ID == some[0].ID { // otherwise they were given up meanwhile
 			s.blobs = append(s.blobs[len(some):], left...) // others first: it may be one whose nodes are away

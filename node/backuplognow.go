@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/node/internal/httpjson"
 )
 
 // errNoSchedule means that the log is not saved at all.
@@ -88,8 +89,8 @@ func (n *Node) serveSaveLog(w http.ResponseWriter, r *http.Request) {
 // takeSaveLog saves the log for an operator.
 func (n *Node) takeSaveLog(w http.ResponseWriter, r *http.Request) {
 	if err := n.saveLog(r.Context()); err != nil {
-		n.refuse(w, http.StatusConflict, err)
+		httpjson.Error(w, n.log, http.StatusConflict, err)
 		return
 	}
-	n.sendJSON(w, struct{}{})
+	httpjson.Write(w, n.log, struct{}{})
 }

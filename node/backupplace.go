@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 )
 
 var errSuspended = errors.New("this cluster is restored, and the backup place is the original's: " +
@@ -19,26 +19,26 @@ const claimWithin = time.Minute
 
 // Claim implements operator.Backups.
 func (b backups) Claim(ctx context.Context, place fsm.BackupPlace, create, takeOver bool) error {
-	_, err := b.n.claimPlace(ctx, place, backup.Claimant{Cluster: b.n.cfg.ClusterID, Create: create, TakeOver: takeOver})
+	_, err := b.n.claimPlace(ctx, place, archive.Claimant{Cluster: b.n.cfg.ClusterID, Create: create, TakeOver: takeOver})
 	return err
 }
 
 // ownPlace returns the plan's place for writing.
-func (n *Node) ownPlace(ctx context.Context, plan fsm.BackupPlan) (backup.Store, error) {
+func (n *Node) ownPlace(ctx context.Context, plan fsm.BackupPlan) (archive.Store, error) {
 	if plan.Suspended {
 		return nil, errSuspended
 	}
-	return n.claimPlace(ctx, plan.To, backup.Claimant{Cluster: n.cfg.ClusterID, Create: !plan.HasUsed(plan.To.Directory)})
+	return n.claimPlace(ctx, plan.To, archive.Claimant{Cluster: n.cfg.ClusterID, Create: !plan.HasUsed(plan.To.Directory)})
 }
 
-func (n *Node) claimPlace(ctx context.Context, place fsm.BackupPlace, who backup.Claimant) (backup.Store, error) {
+func (n *Node) claimPlace(ctx context.Context, place fsm.BackupPlace, who archive.Claimant) (archive.Store, error) {
 	store, err := n.backupStore(place)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, claimWithin)
 	defer cancel()
-	if store, err = backup.Claim(ctx, store, who); err != nil {
+	if store, err = archive.Claim(ctx, store, who); err != nil {
 		return nil, fmt.Errorf("on %s: %w", n.cfg.Node, err)
 	}
 	return store, nil
@@ -52,7 +52,7 @@ func (n *Node) checkDirectory(ctx context.Context, plan fsm.BackupPlan) (usable 
 	}
 	_, failure := n.ownPlace(ctx, plan)
 	refused, recorded := false, false
-	for _, cause := range []error{backup.ErrUnmounted, backup.ErrOtherOwner} {
+	for _, cause := range []error{archive.ErrUnmounted, archive.ErrOtherOwner} {
 		refused, recorded = refused || errors.Is(failure, cause), recorded || strings.Contains(plan.Cause, cause.Error())
 	}
 	switch {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"hive/node/backup"
+	"hive/node/backup/archive"
 )
 
 // statesPatience is how long the states of one moment are looked for.
@@ -16,7 +16,7 @@ const statesPatience = 30 * time.Second
 //
 // It reads all states, and then asks the groups' leaders whether anything has changed. If nothing has, there was a moment at which these were
 // the states of all groups. While the cluster has much to do, something always has changed. Then the members hold their changes back for it.
-func (n *Node) states(ctx context.Context) (out []backup.State, held time.Duration, err error) {
+func (n *Node) states(ctx context.Context) (out []archive.State, held time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statesPatience)
 	defer cancel()
 	out, same, err := n.statesOnce(ctx)
@@ -36,7 +36,7 @@ func (n *Node) states(ctx context.Context) (out []backup.State, held time.Durati
 }
 
 // statesHeld tries as long as changes wait.
-func (n *Node) statesHeld(ctx context.Context) (out []backup.State, same bool, held time.Duration, err error) {
+func (n *Node) statesHeld(ctx context.Context) (out []archive.State, same bool, held time.Duration, err error) {
 	since := time.Now()
 	release := n.holdAll(ctx)
 	for !same && err == nil && time.Since(since) < holdFor {
@@ -46,7 +46,7 @@ func (n *Node) statesHeld(ctx context.Context) (out []backup.State, same bool, h
 	return out, same, time.Since(since), err
 }
 
-func (n *Node) statesOnce(ctx context.Context) (out []backup.State, same bool, err error) {
+func (n *Node) statesOnce(ctx context.Context) (out []archive.State, same bool, err error) {
 	defer func() {
 		if err != nil || !same {
 			closeStates(out)
@@ -61,7 +61,7 @@ func (n *Node) statesOnce(ctx context.Context) (out []backup.State, same bool, e
 		if err != nil {
 			return out, false, fmt.Errorf("state of group %s: %w", g.id, err)
 		}
-		out = append(out, backup.State{Group: g.id, Copy: s})
+		out = append(out, archive.State{Group: g.id, Copy: s})
 	}
 	if err := n.catchUp(ctx); err != nil {
 		return out, false, err
@@ -73,7 +73,7 @@ func (n *Node) statesOnce(ctx context.Context) (out []backup.State, same bool, e
 	return out, same, nil
 }
 
-func closeStates(all []backup.State) {
+func closeStates(all []archive.State) {
 	for _, s := range all {
 		s.Close()
 	}

@@ -18,7 +18,7 @@ const saveVolumesWithin = 10 * time.Minute
 // saveVolumes has all nodes write checkpoints of the volumes that they have open. It returns the volumes of which the backup has only an
 // earlier checkpoint.
 func (n *Node) saveVolumes(ctx context.Context) (late []admin.LateVolume, err error) {
-	volumes, err := started(ctx, &n.guests.volumes)
+	volumes, err := n.guests.volumes.Wait(ctx)
 	if err != nil {
 		return nil, err
 	}

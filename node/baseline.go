@@ -5,11 +5,12 @@ import (
 	"net/http"
 
 	"hive/fsm"
+	"hive/node/internal/httpjson"
 )
 
 // lacksBaseline returns why the guests of a node cannot have a CPU baseline, or "" if they can.
 func (n *Node) lacksBaseline(ctx context.Context, node fsm.NodeID, baseline string) (reason string, err error) {
-	err = n.getJSON(ctx, "https://"+string(node)+"/cpu-baseline/"+baseline, &reason)
+	err = httpjson.Get(ctx, n.port.Client(), "https://"+string(node)+"/cpu-baseline/"+baseline, &reason)
 	return reason, err
 }
 
@@ -20,5 +21,5 @@ func (n *Node) serveBaseline(w http.ResponseWriter, r *http.Request) {
 			reason = err.Error()
 		}
 	}
-	n.sendJSON(w, reason)
+	httpjson.Write(w, n.log, reason)
 }

@@ -21,7 +21,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/internal/awscall"
-	"hive/node"
+	"hive/node/cluster"
 	"hive/node/testcluster"
 )
 
@@ -54,7 +54,7 @@ func startJobs(t *testing.T, nodes int) *jobRig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at, keys := aws.String("http://"+net.JoinHostPort(c.Nodes[nodes-1].IP, node.APIPort)), credentials.NewStaticCredentialsProvider(root.AccessKey, root.SecretKey, "")
+	at, keys := aws.String("http://"+net.JoinHostPort(c.Nodes[nodes-1].IP, cluster.APIPort)), credentials.NewStaticCredentialsProvider(root.AccessKey, root.SecretKey, "")
 	r := &jobRig{
 		t: t, cluster: c,
 		s3:   s3.New(s3.Options{Region: testcluster.Region, BaseEndpoint: at, Credentials: keys, UsePathStyle: true}),

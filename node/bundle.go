@@ -20,6 +20,7 @@ import (
 	"hive/fsm"
 	"hive/internal/supervise"
 	"hive/node/admin"
+	"hive/node/cluster"
 )
 
 const (
@@ -129,7 +130,7 @@ func indented(v any, err error) ([]byte, error) {
 // versions names this program and the modules in it.
 func versions() []byte {
 	var out bytes.Buffer
-	fmt.Fprintf(&out, "hive %s, %s, %s/%s\n", Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	fmt.Fprintf(&out, "hive %s, %s, %s/%s\n", cluster.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	if info, ok := debug.ReadBuildInfo(); ok {
 		out.WriteString(info.String())
 	}
@@ -208,7 +209,7 @@ func (n *Node) system() ([]byte, error) {
 		}
 		fmt.Fprintf(&out, "%s: type %#x, %d of %d MiB free, %d of %d inodes free\n", dir, s.Type, s.Bavail*uint64(s.Bsize)>>20, s.Blocks*uint64(s.Bsize)>>20, s.Ffree, s.Files)
 	}
-	files, err := filepath.Glob(n.dir.path("raft/*/*"))
+	files, err := filepath.Glob(n.dir.Path("raft/*/*"))
 	for _, name := range files {
 		if info, err := os.Stat(name); err == nil { // else it has just been removed
 			fmt.Fprintf(&out, "%s: %d bytes, %s\n", name, info.Size(), info.ModTime().UTC().Format(time.RFC3339))

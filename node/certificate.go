@@ -2,11 +2,9 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"hive/internal/tick"
 	"hive/node/admin"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 	"hive/node/peer"
 )
 
@@ -29,7 +28,7 @@ func (n *Node) trust(ca []byte) error {
 	if err != nil {
 		return fmt.Errorf("the cluster's record: %w", err)
 	}
-	if err := n.dir.write(fileCA, ca, 0o644); err != nil {
+	if err := n.dir.Write(nodedir.FileCA, ca, 0o644); err != nil {
 		return err
 	}
 	n.ca.Store(&ca)
@@ -68,7 +67,7 @@ func (n *Node) renewCertificate(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	names := cluster.CertNames(n.cfg.Node, certHosts(n.cfg.Name, n.cfg.Bind, n.cfg.Advertise)...)
+	names := cluster.CertNames(n.cfg.Node, nodedir.CertHosts(n.cfg.Name, n.cfg.Bind, n.cfg.Advertise)...)
 	leaf := n.identity.Certificate().Leaf
 	if have.cluster.ID == "" {
 		if certificateHolds(leaf, names, now) {
@@ -119,37 +118,18 @@ func (n *Node) issueCertificate(authority *cluster.Authority, names []string, no
 		return err
 	}
 	// If the node is lost between these, Dir.certificate finds the key that belongs to the certificate.
-	if err := n.dir.write(fileNextKey, key, 0o600); err != nil {
+	if err := n.dir.Write(nodedir.FileNextKey, key, 0o600); err != nil {
 		return err
 	}
-	if err := n.dir.write(fileCert, cert, 0o644); err != nil {
+	if err := n.dir.Write(nodedir.FileCert, cert, 0o644); err != nil {
 		return err
 	}
-	if err := n.dir.write(fileKey, key, 0o600); err != nil {
+	if err := n.dir.Write(nodedir.FileKey, key, 0o600); err != nil {
 		return err
 	}
 	n.identity.Renew(chain)
 	n.log.Info("certificate renewed")
-	return n.dir.remove(fileNextKey)
-}
-
-// certificate reads the node's certificate and its key.
-func (d Dir) certificate(ca []byte) (tls.Certificate, error) {
-	cert, err := os.ReadFile(d.path(fileCert))
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := os.ReadFile(d.path(fileKey))
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	chain, err := cluster.Chain(cert, key, ca)
-	if next, missing := os.ReadFile(d.path(fileNextKey)); err != nil && missing == nil { // a renewal was interrupted
-		if renewed, wrong := cluster.Chain(cert, next, ca); wrong == nil {
-			return renewed, d.write(fileKey, next, 0o600)
-		}
-	}
-	return chain, err
+	return n.dir.Remove(nodedir.FileNextKey)
 }
 
 func certificateHolds(cert *x509.Certificate, names []string, now time.Time) bool {
@@ -173,7 +153,7 @@ func (n *Node) checkCertificate(roots *x509.CertPool) error {
 		err = fmt.Errorf("it is of %s", leaf.Subject.CommonName)
 	}
 	if err != nil {
-		return fmt.Errorf("%s is damaged: %w", n.dir.path(fileCert), err)
+		return fmt.Errorf("%s is damaged: %w", n.dir.Path(nodedir.FileCert), err)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"hive/internal/tick"
 	"hive/internal/words"
 	"hive/node/admin"
+	"hive/node/internal/httpjson"
 )
 
 const (
@@ -42,7 +43,7 @@ type savedClock struct {
 // openClock starts the cluster time where the previous run left it.
 func (n *Node) openClock() error {
 	var saved savedClock
-	if err := n.dir.readJSON(fileClock, &saved); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := n.dir.ReadJSON(fileClock, &saved); err != nil && !errors.Is(err, os.ErrNotExist) {
 		n.log.Warn("the saved cluster time is unreadable and will be replaced", "err", err)
 	}
 	system := n.opts.SystemClock
@@ -64,7 +65,7 @@ func (n *Node) keepClock(ctx context.Context) error {
 			next = tick.After(compareClocksEvery)
 			if passed := n.clock.Read().Passed; passed.Sub(saved).Abs() > saveClockEvery {
 				saved = passed
-				if err := n.dir.writeJSON(fileClock, savedClock{passed.UTC()}); err != nil {
+				if err := n.dir.WriteJSON(fileClock, savedClock{passed.UTC()}); err != nil {
 					n.log.Warn("the cluster time cannot be saved", "err", err)
 				}
 			}
@@ -143,7 +144,7 @@ func (n *Node) readClocks(ctx context.Context, nodes []fsm.NodeID) (out []clock.
 func (n *Node) readClock(ctx context.Context, id fsm.NodeID) (r clock.Reading, err error) {
 	var raw json.RawMessage
 	asked := time.Now()
-	if err := n.getJSON(ctx, "https://"+string(id)+"/clock?reading", &raw); err != nil {
+	if err := httpjson.Get(ctx, n.port.Client(), "https://"+string(id)+"/clock?reading", &raw); err != nil {
 		return r, err
 	}
 	r.Taken = asked.Add(time.Since(asked) / 2)
@@ -158,9 +159,9 @@ func (n *Node) readClock(ctx context.Context, id fsm.NodeID) (r clock.Reading, e
 
 func (n *Node) serveClock(w http.ResponseWriter, r *http.Request) {
 	if reading := n.clock.Read(); r.URL.Query().Has("reading") {
-		n.sendJSON(w, reading)
+		httpjson.Write(w, n.log, reading)
 	} else {
-		n.sendJSON(w, reading.System.UnixMilli())
+		httpjson.Write(w, n.log, reading.System.UnixMilli())
 	}
 }
 
@@ -228,5 +229,5 @@ func (n *Node) tellClock(p *metrics.Page) {
 
 // serveLead tells an operator how far the system clock is ahead of the cluster time.
 func (n *Node) serveLead(w http.ResponseWriter, _ *http.Request) {
-	n.sendJSON(w, admin.Clock{Ahead: n.clock.Skew().Milliseconds()})
+	httpjson.Write(w, n.log, admin.Clock{Ahead: n.clock.Skew().Milliseconds()})
 }

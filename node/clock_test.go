@@ -19,9 +19,9 @@ import (
 	rbintypes "github.com/aws/aws-sdk-go-v2/service/rbin/types"
 
 	"hive/internal/awscall"
-	"hive/node"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
+	"hive/node/cluster"
 	"hive/node/diagnosis"
 	"hive/node/testcluster"
 )
@@ -57,7 +57,7 @@ func awaitReadiness(t *testing.T, n *testcluster.Node, ahead time.Duration, stat
 		TLSClientConfig:   &tls.Config{RootCAs: roots, Time: func() time.Time { return time.Now().Add(ahead) }},
 	}}
 	testcluster.Eventually(t, fmt.Sprintf("%s to answer %d", n.Name, status), func() error {
-		resp, err := client.Get("https://" + net.JoinHostPort(n.IP, node.APIPort) + "/-/ready")
+		resp, err := client.Get("https://" + net.JoinHostPort(n.IP, cluster.APIPort) + "/-/ready")
 		if err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func recycleVolume(t *testing.T, c *testcluster.Cluster) (restore func()) {
 	keys, err := awscall.FromEnvironment(func(name string) string { return env[name] }, "")
 	check(nil, err)
 	cfg := aws.Config{
-		Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(c.Nodes[0].IP, node.APIPort)),
+		Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(c.Nodes[0].IP, cluster.APIPort)),
 		Credentials: credentials.NewStaticCredentialsProvider(keys.AccessKey, keys.SecretKey, ""),
 	}
 	ctx, client := t.Context(), ec2.NewFromConfig(cfg)
@@ -178,7 +178,7 @@ func TestABackupFromTheFutureNeitherStopsNorDisplacesScheduledOnes(t *testing.T)
 			name = s.Backup.Last
 			return time.Now().Add(ahead).Sub(s.Backup.Done).Abs() < time.Hour
 		})
-		if got := openBackup(t, dir, backup.Latest, key); got.Name != name {
+		if got := openBackup(t, dir, archive.Latest, key); got.Name != name {
 			t.Errorf("a restore would take %s, want %s", got.Name, name)
 		}
 	}

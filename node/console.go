@@ -26,7 +26,9 @@ import (
 	"hive/internal/seal"
 	"hive/node/admin"
 	"hive/node/admin/socket"
+	"hive/node/cluster"
 	"hive/node/console"
+	"hive/node/internal/httpjson"
 	"hive/node/operator"
 	"hive/service/events"
 	"hive/service/events/pattern"
@@ -54,7 +56,7 @@ const (
 func (n *Node) newConsole(front *awsd.Server) *console.Server {
 	sealer := forConsole{n.box}
 	return console.New(console.Config{
-		About: console.About{Region: n.cfg.Region, Node: string(n.cfg.Node), Version: Version, Endpoint: n.apiURL()},
+		About: console.About{Region: n.cfg.Region, Node: string(n.cfg.Node), Version: cluster.Version, Endpoint: n.apiURL()},
 		Users: n.who.users, Keys: n.who.keys, Bearers: access.NewKeys(leased{n.control}, sealer, n.clock.Now), Codec: session.New(sealer),
 		Root: n.rootCaller, SignedIn: n.trail.SignedIn,
 		Calls: front.Calls(console.CallerOf), Objects: front.ServeSession("s3", console.CallerOf),
@@ -65,17 +67,19 @@ func (n *Node) newConsole(front *awsd.Server) *console.Server {
 }
 
 // apiURL returns the address of this node's AWS API.
-func (n *Node) apiURL() string { return "https://" + net.JoinHostPort(n.cfg.Advertise, APIPort) }
+func (n *Node) apiURL() string {
+	return "https://" + net.JoinHostPort(n.cfg.Advertise, cluster.APIPort)
+}
 
 // consoleURL returns the address of this node's web console.
 func (n *Node) consoleURL() string {
-	return "https://" + net.JoinHostPort(n.cfg.Advertise, ConsolePort)
+	return "https://" + net.JoinHostPort(n.cfg.Advertise, cluster.ConsolePort)
 }
 
 // runConsole serves the web console. A node whose port is taken does without it: an earlier version left the port to others.
 func (n *Node) runConsole(front *awsd.Server) func(context.Context) error {
 	return func(ctx context.Context) error {
-		listener, err := net.Listen("tcp", n.bindAddr(":"+ConsolePort))
+		listener, err := net.Listen("tcp", n.bindAddr(":"+cluster.ConsolePort))
 		if err != nil {
 			n.log.Warn("this node does without the web console", "cause", err)
 			n.web.trouble.Store(&err)
@@ -94,14 +98,14 @@ func (n *Node) serveConsoleLink(w http.ResponseWriter, _ *http.Request) {
 	server, trouble := n.web.server.Load(), n.web.trouble.Load()
 	switch {
 	case !console.Built():
-		n.refuseJSON(w, errors.New("this program was built without the web console: `make console build` builds both"))
+		httpjson.Error(w, n.log, http.StatusConflict, errors.New("this program was built without the web console: `make console build` builds both"))
 	case server != nil:
 		secret, until := server.NewLink()
-		n.sendJSON(w, admin.ConsoleLink{URL: n.consoleURL() + "/", Link: n.consoleURL() + "/sign-in#" + secret, Until: until})
+		httpjson.Write(w, n.log, admin.ConsoleLink{URL: n.consoleURL() + "/", Link: n.consoleURL() + "/sign-in#" + secret, Until: until})
 	case trouble != nil:
-		n.refuseJSON(w, fmt.Errorf("the web console of this node does not run: %w", *trouble))
+		httpjson.Error(w, n.log, http.StatusConflict, fmt.Errorf("the web console of this node does not run: %w", *trouble))
 	default:
-		n.refuseJSON(w, errors.New("the web console does not run yet: try again in a moment"))
+		httpjson.Error(w, n.log, http.StatusConflict, errors.New("the web console does not run yet: try again in a moment"))
 	}
 }
 
@@ -195,7 +199,7 @@ func (n *Node) share(ctx context.Context, c *principal.Caller, in console.ShareR
 	if in.Version != "" {
 		query.Set("versionId", in.Version)
 	}
-	u := url.URL{Scheme: "https", Host: net.JoinHostPort(n.cfg.Advertise, APIPort), Path: "/" + in.Bucket + "/" + in.Key, RawQuery: query.Encode()}
+	u := url.URL{Scheme: "https", Host: net.JoinHostPort(n.cfg.Advertise, cluster.APIPort), Path: "/" + in.Bucket + "/" + in.Key, RawQuery: query.Encode()}
 	u.RawPath = httpbinding.EscapePath(u.Path, false) // signatures are of more escapes than Go writes
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), http.NoBody)
 	if err != nil {

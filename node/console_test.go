@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"hive/node"
 	"hive/node/admin"
 	"hive/node/admin/socket"
+	"hive/node/cluster"
 	"hive/node/console"
 	"hive/node/testcluster"
 )
@@ -33,7 +33,7 @@ func newBrowser(t *testing.T, n *testcluster.Node) *browser {
 	}
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // the test's own node
 	t.Cleanup(transport.CloseIdleConnections)
-	return &browser{t, "https://" + n.IP + ":" + node.ConsolePort, &http.Client{Jar: jar, Transport: transport}}
+	return &browser{t, "https://" + n.IP + ":" + cluster.ConsolePort, &http.Client{Jar: jar, Transport: transport}}
 }
 
 // ask sends a request and returns the status and the answer's body. headers are names and values.
@@ -90,7 +90,7 @@ func TestTheConsoleLetsInWhoProvesItself(t *testing.T) {
 		t.Fatal(err)
 	}
 	testcluster.Eventually(t, "the console", func() error {
-		conn, err := net.Dial("tcp", c.Nodes[0].IP+":"+node.ConsolePort)
+		conn, err := net.Dial("tcp", c.Nodes[0].IP+":"+cluster.ConsolePort)
 		if err == nil {
 			err = conn.Close()
 		}
@@ -185,7 +185,7 @@ func TestTheConsoleSendsOldAddressesToHTTPS(t *testing.T) {
 	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	defer client.CloseIdleConnections()
 	testcluster.Eventually(t, "the redirection", func() error {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+c.Nodes[0].IP+":"+node.ConsolePort+"/buckets?x=1", http.NoBody)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+c.Nodes[0].IP+":"+cluster.ConsolePort+"/buckets?x=1", http.NoBody)
 		if err != nil {
 			return err
 		}

@@ -6,37 +6,23 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"syscall"
 
 	"hive/internal/seal"
+	"hive/node/nodedir"
 	"hive/node/peer"
 )
 
 // lock prevents a second daemon from using the directory.
 func (n *Node) lock() (err error) {
-	n.unlock, err = n.dir.lock()
+	n.unlock, err = n.dir.Lock()
 	return err
-}
-
-func (d Dir) lock() (unlock func() error, err error) {
-	f, err := os.OpenFile(d.path(fileLock), os.O_CREATE|os.O_RDWR, 0o600)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%s is not a node's directory: begin with `hive init` or `hive join`", d)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(fmt.Errorf("%w: another daemon runs on %s", ErrUsed, d), f.Close())
-	}
-	return f.Close, nil
 }
 
 // loadIdentity loads node.json, the node's keys and its certificate.
 func (n *Node) loadIdentity() error {
 	cfg, err := n.dir.LoadConfig()
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%s is not a node's directory, for it has no %s: begin with `hive init` or `hive join`", n.opts.Dir, fileNode)
+		return fmt.Errorf("%s is not a node's directory, for it has no %s: begin with `hive init` or `hive join`", n.opts.Dir, nodedir.FileNode)
 	}
 	if err != nil {
 		return err
@@ -49,38 +35,38 @@ func (n *Node) loadIdentity() error {
 		return err
 	}
 	if len(n.opts.Disks) > 0 {
-		if err := n.changeDisks(func([]Disk) []Disk { return cfg.Disks }); err != nil {
+		if err := n.dir.ChangeDisks(func([]nodedir.Disk) []nodedir.Disk { return cfg.Disks }); err != nil {
 			return err
 		}
 	}
 	n.cfg = cfg
-	sealKeys, err := n.dir.readKeys(fileSeal)
+	sealKeys, err := n.dir.ReadKeys(nodedir.FileSeal)
 	if err != nil {
 		return err
 	}
 	if n.box, err = seal.New(slices.Concat(sealKeys...), rand.Reader); err != nil {
 		return err
 	}
-	ca, err := os.ReadFile(n.dir.path(fileCA))
+	ca, err := os.ReadFile(n.dir.Path(nodedir.FileCA))
 	if err != nil {
 		return err
 	}
 	n.ca.Store(&ca)
-	chain, err := n.dir.certificate(ca)
+	chain, err := n.dir.Certificate(ca)
 	if err != nil {
-		return fmt.Errorf("%s: %w", n.dir.path(fileCert), err)
+		return fmt.Errorf("%s: %w", n.dir.Path(nodedir.FileCert), err)
 	}
 	roots, err := peer.Authorities(ca)
 	if err != nil {
-		return fmt.Errorf("%s is damaged: %w", n.dir.path(fileCA), err)
+		return fmt.Errorf("%s is damaged: %w", n.dir.Path(nodedir.FileCA), err)
 	}
 	n.identity = peer.NewIdentity(cfg.Node, chain, roots)
 	return n.checkCertificate(roots)
 }
 
 // override applies the options of this run on top of node.json.
-func (n *Node) override(cfg *Config) error {
-	if err := errors.Join(checkBind(n.opts.Bind), checkPeers(n.opts.Peers)); err != nil {
+func (n *Node) override(cfg *nodedir.Config) error {
+	if err := errors.Join(nodedir.CheckBind(n.opts.Bind), nodedir.CheckPeers(n.opts.Peers)); err != nil {
 		return err
 	}
 	if n.opts.Bind != "" {
@@ -89,10 +75,10 @@ func (n *Node) override(cfg *Config) error {
 	if n.opts.Advertise != "" {
 		cfg.Advertise = n.opts.Advertise
 	}
-	if err := cfg.moved(n.opts.Disks); err != nil {
+	if err := cfg.RelocateDisks(n.opts.Disks); err != nil {
 		return err
 	}
 	var err error
-	cfg.Advertise, err = advertised(cfg.Bind, cfg.Advertise)
+	cfg.Advertise, err = nodedir.AdvertiseAddress(cfg.Bind, cfg.Advertise)
 	return err
 }

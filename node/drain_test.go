@@ -19,8 +19,8 @@ import (
 
 	"hive/fsm"
 	"hive/internal/awscall"
-	"hive/node"
 	"hive/node/admin"
+	"hive/node/cluster"
 	"hive/node/testcluster"
 )
 
@@ -41,7 +41,7 @@ func TestADrainedNodeIsRemovedWhileAVolumeIsWrittenAndNothingIsLost(t *testing.T
 		t.Fatal(err)
 	}
 	client := ebs.New(ebs.Options{
-		Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(c.Nodes[0].IP, node.APIPort)),
+		Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(c.Nodes[0].IP, cluster.APIPort)),
 		Credentials: credentials.NewStaticCredentialsProvider(root.AccessKey, root.SecretKey, ""),
 	})
 	snapshot, err := client.StartSnapshot(t.Context(), &ebs.StartSnapshotInput{VolumeSize: aws.Int64(1)})

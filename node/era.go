@@ -8,11 +8,13 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"hive/fsm"
 	"hive/gossip"
+	"hive/node/cluster"
+	"hive/node/internal/httpjson"
+	"hive/node/nodedir"
 	"hive/raftnode"
 )
 
@@ -37,7 +39,7 @@ type recoveryOrder struct {
 // beginEra carries out an order to begin a new era. It continues where an earlier attempt was interrupted.
 func (n *Node) beginEra() error {
 	var order recoveryOrder
-	err := n.dir.readJSON(fileRecovery, &order)
+	err := n.dir.ReadJSON(fileRecovery, &order)
 	if errors.Is(err, os.ErrNotExist) || err == nil && !order.Begun {
 		return nil
 	}
@@ -70,36 +72,26 @@ func (n *Node) beginEra() error {
 			return fmt.Errorf("begin a new era: %w", err)
 		}
 		n.log.Warn("the group begins a new era", "group", id, "goes_on_with", order.Heads[id], "old_log", order.Done[id])
-		if err := n.dir.writeJSON(fileRecovery, order); err != nil {
+		if err := n.dir.WriteJSON(fileRecovery, order); err != nil {
 			return err
 		}
 	}
 	n.cfg.Era, n.cfg.Seeds = order.Era, order.Seeds
-	return n.rewriteConfig(func(c *Config) { c.Era, c.Seeds = order.Era, order.Seeds })
+	return n.dir.RewriteConfig(func(c *nodedir.Config) { c.Era, c.Seeds = order.Era, order.Seeds })
 }
 
 // idleListener stands for the connections of a group that does not run.
 type idleListener struct{ net.Listener }
 
-// rewriteConfig changes node.json, which this run's options may have overridden in memory.
-func (n *Node) rewriteConfig(edit func(*Config)) error {
-	cfg, err := n.dir.LoadConfig()
-	if err != nil {
-		return err
-	}
-	edit(&cfg)
-	return n.dir.writeJSON(fileNode, cfg)
-}
-
 // endRecovery removes the lost members once the control group has a leader again, and then forgets the order.
 func (n *Node) endRecovery(ctx context.Context) error {
 	var order recoveryOrder
-	err := n.dir.readJSON(fileRecovery, &order)
+	err := n.dir.ReadJSON(fileRecovery, &order)
 	if errors.Is(err, os.ErrNotExist) || err == nil && !order.Begun {
 		return nil
 	}
 	for err == nil && order.Heads[fsm.ControlGroup] == n.cfg.Node {
-		attempt, cancel := context.WithTimeout(ctx, proposePatience)
+		attempt, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 		failed := n.registry.Recover(attempt, order.Era, order.Lost)
 		cancel()
 		if failed == nil {
@@ -113,7 +105,7 @@ func (n *Node) endRecovery(ctx context.Context) error {
 			return nil
 		}
 	}
-	return errors.Join(err, n.dir.remove(fileRecovery))
+	return errors.Join(err, n.dir.Remove(fileRecovery))
 }
 
 // elsewhen reports whether a node has not reached this node's era, as far as gossip tells.
@@ -160,7 +152,7 @@ var errElsewhen = errors.New("it does not know its members yet")
 // data is that of a cluster that does not exist any more.
 func (n *Node) enterEra(ctx context.Context, told gossip.Member) error {
 	var order recoveryOrder
-	if err := n.dir.readJSON(fileRecovery, &order); err == nil && order.Era == told.Meta.Era {
+	if err := n.dir.ReadJSON(fileRecovery, &order); err == nil && order.Era == told.Meta.Era {
 		return n.startEra(order)
 	}
 	// The roster also tells this node from a replacement with its name. Older versions answer only the question below.
@@ -168,9 +160,8 @@ func (n *Node) enterEra(ctx context.Context, told gossip.Member) error {
 		return err
 	}
 	var have eraMembers
-	err := n.getJSON(ctx, "https://"+string(told.Node)+"/era", &have)
-	refused := statusError{}
-	if errors.As(err, &refused) && refused.code == http.StatusForbidden {
+	err := httpjson.Get(ctx, n.port.Client(), "https://"+string(told.Node)+"/era", &have)
+	if httpjson.HasStatus(err, http.StatusForbidden) {
 		have, err = eraMembers{Era: told.Meta.Era, Members: []fsm.NodeID{told.Node}}, nil
 	}
 	if err != nil {
@@ -186,38 +177,10 @@ func (n *Node) enterEra(ctx context.Context, told gossip.Member) error {
 	return nil
 }
 
-// retired is where the files of a node are that the cluster went on without, but for its objects.
-const retired = "superseded"
-
-// retire makes the directory that of a new node. It keeps the shards, which may be the only ones left of some objects.
-func (d Dir) retire() error {
-	to := Dir(d.path(retired + "-" + time.Now().UTC().Format("20060102T150405.000")))
-	if err := to.make(); err != nil {
-		return err
-	}
-	entries, err := os.ReadDir(string(d))
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if e.Name() == shardDir || e.Name() == fileNode || strings.HasPrefix(e.Name(), retired) {
-			continue
-		}
-		if err := os.Rename(d.path(e.Name()), to.path(e.Name())); err != nil {
-			return err
-		}
-	}
-	if err := to.sync(); err != nil {
-		return err
-	}
-	// The last file: an interrupted attempt is found by it, and repeated.
-	return errors.Join(os.Rename(d.path(fileNode), to.path(fileNode)), to.sync(), d.sync())
-}
-
 // startEra has the node begin again in the order's era.
 func (n *Node) startEra(order recoveryOrder) error {
 	order.Begun = true
-	if err := n.dir.writeJSON(fileRecovery, order); err != nil {
+	if err := n.dir.WriteJSON(fileRecovery, order); err != nil {
 		return err
 	}
 	n.endToBeginAgain()
@@ -235,14 +198,12 @@ func (n *Node) serveEra(w http.ResponseWriter, _ *http.Request) {
 	err := n.control.Recall(func(v *fsm.View) error {
 		c, _ := fsm.TheCluster(v)
 		out.Era = c.Era
-		for id := range fsm.Members.Scan(v, "") {
-			out.Members = append(out.Members, id)
-		}
+		out.Members = cluster.MemberIDs(v)
 		return nil
 	})
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	n.sendJSON(w, out)
+	httpjson.Write(w, n.log, out)
 }

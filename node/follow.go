@@ -8,6 +8,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/tick"
+	"hive/node/nodedir"
 )
 
 // Intervals of follow.
@@ -44,7 +45,7 @@ func (n *Node) follow(ctx context.Context, trouble string, tables []fsm.AnyTable
 // keepHints updates the DNS hint files when members or accounts change.
 func (n *Node) keepHints(ctx context.Context) error {
 	return n.follow(ctx, "the DNS hints cannot be written", []fsm.AnyTable{fsm.Members, fsm.AccountTable}, func(context.Context) error {
-		var hints []hint
+		var hints []nodedir.Hint
 		var accounts []fsm.AccountID
 		err := n.control.View(func(v *fsm.View) error {
 			for _, m := range fsm.Members.Scan(v, "") {
@@ -52,7 +53,7 @@ func (n *Node) keepHints(ctx context.Context) error {
 				if err != nil {
 					return err
 				}
-				hints = append(hints, hint{string(m.ID[len("n-"):]), host})
+				hints = append(hints, nodedir.Hint{Name: string(m.ID[len("n-"):]), Host: host})
 			}
 			for _, a := range fsm.Accounts(v, "") {
 				accounts = append(accounts, a.ID)
@@ -62,6 +63,6 @@ func (n *Node) keepHints(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return n.dir.writeHints(n.cfg.Region, hints, accounts)
+		return n.dir.WriteHints(n.cfg.Region, hints, accounts)
 	})
 }

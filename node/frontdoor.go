@@ -183,7 +183,7 @@ func (n *Node) apiListeners(b cluster.Bundle) ([]awsd.Listener, error) {
 		capability, bind string
 		services         []string
 	}{
-		{cluster.CapAPI, ":" + APIPort, nil},
+		{cluster.CapAPI, ":" + cluster.APIPort, nil},
 		{cluster.CapEC2, b.Services.EC2.APIBind, []string{"ec2"}},
 		{cluster.CapS3, b.Services.S3.APIBind, []string{"s3"}},
 	} {
@@ -204,7 +204,7 @@ func (n *Node) apiListeners(b cluster.Bundle) ([]awsd.Listener, error) {
 
 // listenAlso adds the other address of the AWS API. If its port is in use, the node does without that address.
 func (n *Node) listenAlso(out []awsd.Listener) []awsd.Listener {
-	addr := net.JoinHostPort(n.cfg.AlsoBind, APIPort)
+	addr := net.JoinHostPort(n.cfg.AlsoBind, cluster.APIPort)
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		n.log.Info("the AWS API does without its other address", "address", addr, "err", err)

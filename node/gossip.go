@@ -9,21 +9,23 @@ import (
 
 	"hive/fsm"
 	"hive/gossip"
+	"hive/node/cluster"
+	"hive/node/nodedir"
 	"hive/raftnode"
 	"hive/vm/qemu"
 	"hive/vm/swtpm"
 )
 
 func (n *Node) openGossip(ctx context.Context) error {
-	keys, err := n.dir.readKeys(fileGossip)
+	keys, err := n.dir.ReadKeys(nodedir.FileGossip)
 	if err != nil {
 		return err
 	}
-	limits, err := n.cfg.Limits.fill()
+	limits, err := n.cfg.Limits.WithDefaults()
 	if err != nil {
 		return err
 	}
-	archs, err := limits.archs(ctx)
+	archs, err := limits.Archs(ctx)
 	if err != nil {
 		n.log.Warn("this node emulates no guests of an architecture that it should", "cause", err)
 	}
@@ -33,10 +35,10 @@ func (n *Node) openGossip(ctx context.Context) error {
 	_, noTPM := swtpm.Find()
 	holds := n.emptyRoom()
 	n.gossip, err = gossip.New(gossip.Config{
-		Node: n.cfg.Node, Bind: net.JoinHostPort(n.cfg.Bind, GossipPort), Advertise: net.JoinHostPort(n.cfg.Advertise, GossipPort),
+		Node: n.cfg.Node, Bind: net.JoinHostPort(n.cfg.Bind, cluster.GossipPort), Advertise: net.JoinHostPort(n.cfg.Advertise, cluster.GossipPort),
 		Keys: keys, Log: n.log,
 		Meta: gossip.Meta{
-			Addr: net.JoinHostPort(n.cfg.Advertise, ClusterPort), Caps: n.cfg.Caps, Version: Version, Zone: n.cfg.Zone,
+			Addr: net.JoinHostPort(n.cfg.Advertise, cluster.Port), Caps: n.cfg.Caps, Version: cluster.Version, Zone: n.cfg.Zone,
 			Kinds: fsm.Vocabulary(), Level: fsm.Level, Era: n.cfg.Era, CPUs: runtime.NumCPU(), VCPUs: limits.VCPUs, Guests: limits.MemoryMiB, VXLAN: limits.VXLANPort,
 			Holds: holds, Disk: holds, Archs: archs, TPM: noTPM == nil, SecureBoot: qemu.SecureArchs(), GPUs: n.offerGPUs(),
 			NoGuests: n.guests.none,
@@ -80,3 +82,16 @@ func (n *Node) seeds() []string {
 }
 
 func (n *Node) alive(node fsm.NodeID) bool { return n.gossip.Alive(node) }
+
+// offerGPUs finds the GPUs that this run of the daemon gives out, and returns their number for each family.
+func (n *Node) offerGPUs() map[string]int {
+	var err error
+	if n.guests.gpus, err = n.cfg.GPUs.Usable(); err != nil {
+		n.log.Warn("instances do not get all GPUs of this node: `hive doctor` says what to do", "cause", err)
+	}
+	counts := map[string]int{}
+	for family, addresses := range n.guests.gpus {
+		counts[family] = len(addresses)
+	}
+	return counts
+}

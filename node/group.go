@@ -13,6 +13,7 @@ import (
 	"hive/internal/vfs"
 	"hive/node/admin"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 	"hive/raftnode"
 )
 
@@ -44,7 +45,7 @@ func (n *Node) openGroups() error {
 		}
 		n.groups = append(n.groups, &group{Group: g, id: id, hope: newHope()})
 		// Only the first node creates the groups. The other nodes are added to them.
-		if n.dir.exists(fileGenesis) {
+		if n.dir.Exists(nodedir.FileGenesis) {
 			if err := g.Bootstrap(context.Background()); err != nil {
 				return err
 			}

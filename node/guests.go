@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -23,12 +21,14 @@ import (
 	"hive/net/health"
 	"hive/node/admin"
 	"hive/node/cluster"
+	"hive/node/internal/late"
+	"hive/node/nodedir"
 	"hive/vm"
 )
 
 // guests holds the agents of volumes, networks and instances while they run.
 type guests struct {
-	volumes  atomic.Pointer[ebs.Manager]
+	volumes  late.Value[ebs.Manager]
 	network  atomic.Pointer[dataplane.Dataplane]
 	speaker  atomic.Pointer[bgp.Speaker]
 	agent    atomic.Pointer[vm.Agent]
@@ -98,25 +98,6 @@ func (g *guests) dial(ctx context.Context, id fsm.InstanceID, port int) (net.Con
 	return d.Dial(ctx, id, port)
 }
 
-// hostTag returns a tag for the names of the namespaces and devices that this node creates. It keeps the nodes on one
-// host apart.
-func (c Config) hostTag() string {
-	sum := sha256.Sum256([]byte(string(c.ClusterID) + "/" + string(c.Node)))
-	return hex.EncodeToString(sum[:4])
-}
-
-// longestRunDir leaves room for the names of sockets: a socket's path has at most 107 bytes (unix(7)).
-const longestRunDir = 70
-
-// runDir returns the directory of the node's unix sockets. It is below /run if the path in the node's directory is
-// too long. A node without root keeps its own: it runs no instances, so QEMU connects to no sockets.
-func (c Config) runDir(dir Dir) string {
-	if own := dir.path("run"); len(own) <= longestRunDir || os.Geteuid() != 0 {
-		return own
-	}
-	return "/run/hive-" + c.hostTag()
-}
-
 // whyNoGuests returns why this node cannot run instances, short enough for gossip, or "" if it can.
 func (n *Node) whyNoGuests() string {
 	for _, needed := range []string{cluster.CapEC2, cluster.CapVPC} {
@@ -155,7 +136,7 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 	agent, err := vm.New(vm.Config{
 		Unthrottled: func() bool { return n.tuningNow().Compat.UnthrottledVolumes },
 
-		Node: n.cfg.Node, Dir: n.dir.path("vm"), RunDir: n.cfg.runDir(n.dir), Control: n.control,
+		Node: n.cfg.Node, Dir: n.dir.Path("vm"), RunDir: n.cfg.RunDir(n.dir), Control: n.control,
 		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: agents{n}, Wrap: wrap, GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
 		Baseline: func() string { return n.tuning.Load().CPUBaseline }, Reach: network.Reach,
 	})
@@ -202,23 +183,23 @@ func (n *Node) guestStatus(v *fsm.View) *admin.Guests {
 // ClearHost kills the guests of a stopped node, which outlive its daemon, and removes their networks. Data that the
 // guests flushed stays in the cluster.
 func ClearHost(ctx context.Context, dir string, log *slog.Logger) error {
-	cfg, err := Dir(dir).LoadConfig()
+	cfg, err := nodedir.Dir(dir).LoadConfig()
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if err := vm.KillAll(ctx, Dir(dir).path("vm")); err != nil {
+	if err := vm.KillAll(ctx, nodedir.Dir(dir).Path("vm")); err != nil {
 		return err
 	}
-	if err := errors.Join(os.RemoveAll(cfg.runDir(Dir(dir))), os.RemoveAll(cfg.leaseDir())); err != nil {
+	if err := errors.Join(os.RemoveAll(cfg.RunDir(nodedir.Dir(dir))), os.RemoveAll(cfg.LeaseDir())); err != nil {
 		return err
 	}
 	if dataplane.Possible() != nil {
 		return nil // it had no networks
 	}
-	network, err := dataplane.New(dataplane.Config{Node: cfg.Node, Tag: cfg.hostTag(), Log: log})
+	network, err := dataplane.New(dataplane.Config{Node: cfg.Node, Tag: cfg.HostTag(), Log: log})
 	if err != nil {
 		return err
 	}

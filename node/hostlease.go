@@ -131,7 +131,7 @@ func (l *hostLease) install(ctx context.Context, step leaseStep, until time.Dura
 // run keeps the lease until ctx ends. Then it records that the node will be away, with as much time as the operators permit.
 func (l *hostLease) run(ctx context.Context) error {
 	l.holder = lease.Holder{
-		Node: l.n.cfg.Node, Daemon: rand.Text(), Dir: l.n.cfg.leaseDir(), Fence: l.n.guests.network.Load(), InDaemon: true,
+		Node: l.n.cfg.Node, Daemon: rand.Text(), Dir: l.n.cfg.LeaseDir(), Fence: l.n.guests.network.Load(), InDaemon: true,
 		Ask: func(ctx context.Context, node fsm.NodeID, _ string) ([]fsm.InstanceID, error) {
 			return askWitness(ctx, l.n.port.Client(), node)
 		},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -17,8 +16,8 @@ import (
 	"hive/fsm"
 	"hive/gossip/discover"
 	"hive/internal/vfs"
-	"hive/net/vpc"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 	"hive/shard"
 )
 
@@ -30,7 +29,7 @@ type JoinOptions struct {
 	Bind, Advertise         string
 	Interface               string // for multicast, if the host has several
 	Caps                    []string
-	Limits                  Limits
+	Limits                  nodedir.Limits
 	Disks                   []string // as in InitOptions
 	Clock                   func() time.Time
 	Progress                func(step string)
@@ -57,7 +56,7 @@ func Join(ctx context.Context, o JoinOptions) (Joined, error) {
 	if err != nil {
 		return Joined{}, err
 	}
-	dir := Dir(o.Dir)
+	dir := nodedir.Dir(o.Dir)
 	have, err := dir.LoadConfig()
 	switch {
 	case err == nil:
@@ -72,10 +71,10 @@ func Join(ctx context.Context, o JoinOptions) (Joined, error) {
 		}
 	case !errors.Is(err, os.ErrNotExist):
 		return Joined{}, err
-	case dir.exists("raft"):
-		return Joined{}, fmt.Errorf("%w: %s holds Raft logs but no %s: it is a damaged node; choose another --data-dir", ErrUsed, o.Dir, fileNode)
+	case dir.Exists("raft"):
+		return Joined{}, fmt.Errorf("%w: %s holds Raft logs but no %s: it is a damaged node; choose another --data-dir", nodedir.ErrUsed, o.Dir, nodedir.FileNode)
 	}
-	if err := dir.make(); err != nil {
+	if err := dir.Create(); err != nil {
 		return Joined{}, err
 	}
 	return o.exchange(ctx, dir, token)
@@ -92,20 +91,20 @@ func (o *JoinOptions) normalise() (cluster.JoinToken, error) {
 	if err != nil {
 		return token, err
 	}
-	if err := errors.Join(cluster.CheckPlace(o.Region, o.Zone), checkBind(o.Bind), o.Limits.check(), checkDisks(o.Dir, o.Disks)); err != nil {
+	if err := errors.Join(cluster.CheckPlace(o.Region, o.Zone), nodedir.CheckBind(o.Bind), o.Limits.Validate(), nodedir.CheckDisks(o.Dir, o.Disks)); err != nil {
 		return token, err
 	}
 	if o.Caps, err = cluster.CheckCaps(o.Caps); err != nil {
 		return token, err
 	}
-	o.Advertise, err = advertised(o.Bind, o.Advertise)
+	o.Advertise, err = nodedir.AdvertiseAddress(o.Bind, o.Advertise)
 	return token, err
 }
 
-func (o JoinOptions) answer(c Config) Joined {
+func (o JoinOptions) answer(c nodedir.Config) Joined {
 	return Joined{
 		ClusterID: c.ClusterID, Node: c.Node, Dir: o.Dir, Region: c.Region,
-		Endpoint: c.endpoint(), CAFile: filepath.Join(o.Dir, fileCA),
+		Endpoint: c.Endpoint(), CAFile: filepath.Join(o.Dir, nodedir.FileCA),
 	}
 }
 
@@ -113,7 +112,7 @@ func (o JoinOptions) answer(c Config) Joined {
 func (o JoinOptions) find(ctx context.Context, token cluster.JoinToken) (hosts []string, err error) {
 	if o.Host != "" {
 		if _, _, err := net.SplitHostPort(o.Host); err != nil {
-			return withPort([]string{o.Host}, ClusterPort), nil
+			return nodedir.WithPort([]string{o.Host}, cluster.Port), nil
 		}
 		return []string{o.Host}, nil
 	}
@@ -121,7 +120,7 @@ func (o JoinOptions) find(ctx context.Context, token cluster.JoinToken) (hosts [
 	found, tried, err := discover.Find(ctx, discover.Query{Interface: o.Interface})
 	if err != nil {
 		return nil, fmt.Errorf("nothing could be asked by multicast on %s: give the address of a member with --host HOST:%s, or another interface with --interface: %w",
-			strings.Join(tried, ", "), ClusterPort, err)
+			strings.Join(tried, ", "), cluster.Port, err)
 	}
 	for _, f := range found {
 		if f.Cluster == token.Cluster {
@@ -133,15 +132,15 @@ func (o JoinOptions) find(ctx context.Context, token cluster.JoinToken) (hosts [
 		return hosts, nil
 	}
 	return nil, fmt.Errorf("no member of cluster %s answered a multicast question on %s: give the address of one with --host HOST:%s, or another interface with --interface",
-		token.Cluster, strings.Join(tried, ", "), ClusterPort)
+		token.Cluster, strings.Join(tried, ", "), cluster.Port)
 }
 
-func (o JoinOptions) exchange(ctx context.Context, dir Dir, token cluster.JoinToken) (Joined, error) {
+func (o JoinOptions) exchange(ctx context.Context, dir nodedir.Dir, token cluster.JoinToken) (Joined, error) {
 	self, err := cluster.NodeID(o.Name)
 	if err != nil {
 		return Joined{}, err
 	}
-	key, err := dir.nodeKey()
+	key, err := dir.NodeKey()
 	if err != nil {
 		return Joined{}, err
 	}
@@ -151,10 +150,10 @@ func (o JoinOptions) exchange(ctx context.Context, dir Dir, token cluster.JoinTo
 	}
 	req := cluster.JoinRequest{
 		Announcement: cluster.Announcement{
-			NodeID: self, Addr: net.JoinHostPort(o.Advertise, ClusterPort), Version: Version, Caps: o.Caps,
+			NodeID: self, Addr: net.JoinHostPort(o.Advertise, cluster.Port), Version: cluster.Version, Caps: o.Caps,
 		},
-		Region: o.Region, Zone: o.Zone, Gossip: net.JoinHostPort(o.Advertise, GossipPort),
-		Names: certHosts(o.Name, o.Bind, o.Advertise), PublicKey: spki, Level: fsm.Level,
+		Region: o.Region, Zone: o.Zone, Gossip: net.JoinHostPort(o.Advertise, cluster.GossipPort),
+		Names: nodedir.CertHosts(o.Name, o.Bind, o.Advertise), PublicKey: spki, Level: fsm.Level,
 	}
 	disks, err := o.disks(self)
 	if err != nil {
@@ -171,40 +170,40 @@ func (o JoinOptions) exchange(ctx context.Context, dir Dir, token cluster.JoinTo
 	if err != nil {
 		return Joined{}, err
 	}
-	err = dir.equip(equipment{
-		sealKey: answer.SealKey, gossipKey: answer.GossipKey, nodeKey: key, cert: answer.Cert,
-		ca: answer.CA, bundle: []byte(answer.Bundle),
+	err = dir.WriteKeyMaterial(nodedir.KeyMaterial{
+		SealKey: answer.SealKey, GossipKey: answer.GossipKey, NodeKey: key, Cert: answer.Cert,
+		CA: answer.CA, Bundle: []byte(answer.Bundle),
 	})
 	if err == nil {
-		err = dir.writeRoster(savedRoster{Roster: cluster.Roster{
+		err = dir.WriteRoster(nodedir.SavedRoster{Roster: cluster.Roster{
 			Cluster: token.Cluster, Era: answer.Era, Epoch: bundle.Epoch, Members: map[fsm.NodeID][]byte{self: keyHash},
 		}})
 	}
 	if err != nil {
 		return Joined{}, err
 	}
-	cfg := Config{
+	cfg := nodedir.Config{
 		Name: o.Name, Node: self, ClusterID: token.Cluster, Region: o.Region, Zone: o.Zone, Bind: o.Bind,
 		Advertise: o.Advertise, Caps: o.Caps, IndexGroups: answer.IndexGroups, SigningKey: answer.SigningKey, Seeds: answer.Seeds, Era: answer.Era,
-		Limits: o.Limits.chosen(), Disks: disks,
+		Limits: o.Limits.ForNewNode(), Disks: disks,
 	}
 	o.Progress("joined: certificate, settings and keys are here")
-	return o.answer(cfg), dir.writeJSON(fileNode, cfg)
+	return o.answer(cfg), dir.WriteJSON(nodedir.FileNode, cfg)
 }
 
 // disks prepares the disks of a new node. A node that joins again keeps those that it had, unless others are named.
-func (o JoinOptions) disks(self fsm.NodeID) (out []Disk, err error) {
-	former, err := Dir(o.Dir).formerDisks(o.Name)
+func (o JoinOptions) disks(self fsm.NodeID) (out []nodedir.Disk, err error) {
+	former, err := nodedir.Dir(o.Dir).FormerDisks(o.Name)
 	if err != nil || len(o.Disks) == 0 {
 		return former, err
 	}
 	for _, dir := range o.Disks {
-		id, err := shard.DiskID(vfs.OS{}, filepath.Join(dir, shardDir), self)
-		if err == nil && id != "" && slices.ContainsFunc(former, func(d Disk) bool { return d.ID == id }) {
-			out = append(out, Disk{Dir: dir, ID: id})
+		id, err := shard.DiskID(vfs.OS{}, filepath.Join(dir, nodedir.ShardDir), self)
+		if err == nil && id != "" && slices.ContainsFunc(former, func(d nodedir.Disk) bool { return d.ID == id }) {
+			out = append(out, nodedir.Disk{Dir: dir, ID: id})
 			continue
 		}
-		fresh, err := prepareDisks(o.Dir, self, []string{dir}, rand.Reader) // reports a disk that cannot be read
+		fresh, err := nodedir.PrepareDisks(o.Dir, self, []string{dir}, rand.Reader) // reports a disk that cannot be read
 		if err != nil {
 			return nil, err
 		}
@@ -213,49 +212,11 @@ func (o JoinOptions) disks(self fsm.NodeID) (out []Disk, err error) {
 	return out, nil
 }
 
-// nodeKey returns this node's private key. A repeated join reuses the key of the earlier attempt, by which the
-// cluster recognises the node.
-func (d Dir) nodeKey() ([]byte, error) {
-	key, err := os.ReadFile(d.path(fileKey))
-	if err == nil {
-		if _, _, err := cluster.PublicKey(key); err == nil {
-			return key, nil
-		}
-	}
-	if key, err = cluster.NewNodeKey(); err != nil {
-		return nil, err
-	}
-	return key, d.write(fileKey, key, 0o600)
-}
-
-// certHosts returns the names under which clients may reach a node, both from outside and from instances.
-func certHosts(name, bind, advertise string) []string {
-	hosts := []string{name, name + ".local", advertise, vpc.APIDomain, "*." + vpc.APIDomain, vpc.APIAddress().String(), vpc.SixAPIAddress().String()}
-	if ip := net.ParseIP(bind); ip != nil && !ip.IsUnspecified() {
-		hosts = append(hosts, bind)
-	}
-	if h, err := os.Hostname(); err == nil {
-		hosts = append(hosts, h)
-	}
-	return hosts
-}
-
 // issueFirst issues the first node's certificate with the new CA.
-func issueFirst(authority *cluster.Authority, cfg Config, spki []byte, now time.Time) ([]byte, error) {
+func issueFirst(authority *cluster.Authority, cfg nodedir.Config, spki []byte, now time.Time) ([]byte, error) {
 	pub, err := x509.ParsePKIXPublicKey(spki)
 	if err != nil {
 		return nil, err
 	}
-	return authority.Issue(cfg.Node, pub, cluster.CertNames(cfg.Node, certHosts(cfg.Name, cfg.Bind, cfg.Advertise)...), now)
-}
-
-func (d Dir) readJSON(name string, v any) error {
-	raw, err := os.ReadFile(d.path(name))
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(raw, v); err != nil {
-		return fmt.Errorf("%s is damaged: %w", d.path(name), err)
-	}
-	return nil
+	return authority.Issue(cfg.Node, pub, cluster.CertNames(cfg.Node, nodedir.CertHosts(cfg.Name, cfg.Bind, cfg.Advertise)...), now)
 }

@@ -5,12 +5,12 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"strings"
 	"time"
 
 	"hive/fsm"
 	"hive/node/admin"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 )
 
 // gossipKeys rotates the key of gossip. It travels in the records, sealed with the seal key.
@@ -44,7 +44,7 @@ func (g gossipKeys) Hold(_ context.Context, c fsm.Cluster, r fsm.KeyRotation) er
 	if err != nil {
 		return err
 	}
-	if err := g.n.dir.writeKeys(fileGossip, keys); err != nil {
+	if err := g.n.dir.WriteKeys(nodedir.FileGossip, keys); err != nil {
 		return err
 	}
 	return g.n.gossip.SetKeys(keys)
@@ -60,13 +60,4 @@ func (g gossipKeys) Describe(c fsm.Cluster, k *admin.Key) {
 func fingerprint(key []byte) string {
 	sum := sha256.Sum256(append([]byte("hive key fingerprint\n"), key...))
 	return hex.EncodeToString(sum[:8])
-}
-
-// writeKeys replaces a file of keys. It has a line for each, and the first one is in use. Only the owner can read it.
-func (d Dir) writeKeys(name string, keys [][]byte) error {
-	var text strings.Builder
-	for _, k := range keys {
-		text.WriteString(hex.EncodeToString(k) + "\n")
-	}
-	return d.write(name, []byte(text.String()), 0o600)
 }

@@ -13,6 +13,8 @@ import (
 	"hive/fsm"
 	"hive/internal/supervise"
 	"hive/node/admin"
+	"hive/node/cluster"
+	"hive/node/internal/httpjson"
 )
 
 // keyCare rotates one kind of keys. All kinds go through the same steps, which are recorded in the control group. Each node does what a step asks
@@ -96,7 +98,9 @@ func (n *Node) ownKeys() nodeKeys {
 	return nodeKeys{n.heldKeys.all(), n.identity.Certificate().Leaf.NotAfter.Unix()}
 }
 
-func (n *Node) serveKeys(w http.ResponseWriter, _ *http.Request) { n.sendJSON(w, n.ownKeys()) }
+func (n *Node) serveKeys(w http.ResponseWriter, _ *http.Request) {
+	httpjson.Write(w, n.log, n.ownKeys())
+}
 
 // keyRecords is what the state says of keys.
 type keyRecords struct {
@@ -112,9 +116,7 @@ func (n *Node) keyRecords() (out keyRecords, err error) {
 		for kind, r := range fsm.KeyRotations.Scan(v, "") {
 			out.rotations[kind] = r
 		}
-		for id := range fsm.Members.Scan(v, "") {
-			out.members = append(out.members, id)
-		}
+		out.members = cluster.MemberIDs(v)
 		return nil
 	})
 	return out, err
@@ -243,7 +245,7 @@ func (n *Node) askKeys(ctx context.Context, members []fsm.NodeID) map[fsm.NodeID
 			if id == n.cfg.Node {
 				told = n.ownKeys()
 			} else {
-				if err := n.getJSON(ctx, "https://"+string(id)+"/keys", &told); err != nil {
+				if err := httpjson.Get(ctx, n.port.Client(), "https://"+string(id)+"/keys", &told); err != nil {
 					n.log.Debug("a node does not say which keys it has", "node", id, "err", err)
 					return
 				}
@@ -271,9 +273,7 @@ func (n *Node) keyWaits(told map[fsm.NodeID]nodeKeys, members []fsm.NodeID, kind
 // nextKeyStep begins the step after r.Step. It is refused with ErrConflict if a node has joined since the members were asked, for that one may not
 // have the key yet.
 func (n *Node) nextKeyStep(ctx context.Context, kind fsm.KeyKind, asked uint64, r fsm.KeyRotation) error {
-	var cmd fsm.Command
-	err := n.control.View(func(v *fsm.View) error {
-		d := fsm.NewDraft(v)
+	return cluster.Update(ctx, n.control, func(d *fsm.Draft) error {
 		c, _ := fsm.ReadCluster(d)
 		have, _ := fsm.KeyRotations.Read(d, kind)
 		if have.Rev != r.Rev || c.Rev != asked {
@@ -296,15 +296,8 @@ func (n *Node) nextKeyStep(ctx context.Context, kind fsm.KeyKind, asked uint64, 
 			r.Step = fsm.KeySettled
 		}
 		fsm.KeyRotations.Save(d, kind, r)
-		cmd = d.Command()
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
-	defer cancel()
-	return n.control.Propose(ctx, cmd)
 }
 
 // keyRing implements operator.KeyRing.

@@ -23,6 +23,7 @@ import (
 	"hive/node"
 	"hive/node/admin"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 	"hive/node/testcluster"
 )
 
@@ -142,7 +143,7 @@ func TestANewCAReplacesAllCertificatesAndTheOldOneOpensNothing(t *testing.T) {
 	call := func(cert tls.Certificate) error {
 		client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "localhost", Certificates: []tls.Certificate{cert}}}}
 		defer client.CloseIdleConnections()
-		resp, err := client.Get("https://" + net.JoinHostPort(first.IP, node.ClusterPort) + "/keys")
+		resp, err := client.Get("https://" + net.JoinHostPort(first.IP, cluster.Port) + "/keys")
 		if err != nil {
 			return err
 		}
@@ -192,8 +193,8 @@ func TestANewKeySignsTheSettings(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3)
 	first := c.Nodes[0]
-	dir := func(n *testcluster.Node) (cfg node.Config, verify func([]byte) error) {
-		cfg = must(node.Dir(n.Dir).LoadConfig())
+	dir := func(n *testcluster.Node) (cfg nodedir.Config, verify func([]byte) error) {
+		cfg = must(nodedir.Dir(n.Dir).LoadConfig())
 		return cfg, func(key []byte) error {
 			_, err := cluster.VerifyBundle([]byte(file(t, n, "cluster.json")), key)
 			return err
@@ -225,7 +226,9 @@ func TestEverySecretIsSealedAgainWhileANodeIsDownAndSessionsGoOn(t *testing.T) {
 	c.AwaitVoters(t)
 	first, down := c.Nodes[0], c.Nodes[1]
 	root := credentialsOf(t, c)
-	api := func(n *testcluster.Node) *string { return aws.String("http://" + net.JoinHostPort(n.IP, node.APIPort)) }
+	api := func(n *testcluster.Node) *string {
+		return aws.String("http://" + net.JoinHostPort(n.IP, cluster.APIPort))
+	}
 	if _, err := ssm.New(ssm.Options{Region: testcluster.Region, BaseEndpoint: api(first), Credentials: root}).PutParameter(t.Context(), &ssm.PutParameterInput{
 		Name: aws.String("secret"), Value: aws.String("of the house"), Type: ssmtypes.ParameterTypeSecureString,
 	}); err != nil {

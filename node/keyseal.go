@@ -13,6 +13,9 @@ import (
 	"hive/fsm"
 	"hive/internal/seal"
 	"hive/node/admin"
+	"hive/node/cluster"
+	"hive/node/internal/httpjson"
+	"hive/node/nodedir"
 )
 
 // sealKeys rotates the seal key. It is never in the records, which have only a digest of it. The leader makes the new key, and the other nodes ask
@@ -52,7 +55,7 @@ func digestOf(key []byte) []byte {
 
 // keep has this node use these keys, as seal.New takes them.
 func (s sealKeys) keep(keys []byte) error {
-	if err := s.n.dir.writeKeys(fileSeal, slices.Collect(slices.Chunk(keys, seal.KeySize))); err != nil {
+	if err := s.n.dir.WriteKeys(nodedir.FileSeal, slices.Collect(slices.Chunk(keys, seal.KeySize))); err != nil {
 		return err
 	}
 	return s.n.box.SetKeys(keys)
@@ -107,7 +110,7 @@ func (s sealKeys) fetch(ctx context.Context, r fsm.KeyRotation) ([]byte, error) 
 			lost = false
 			continue
 		}
-		if err := s.n.getJSON(ctx, "https://"+string(id)+"/keys/seal", &keys); err != nil {
+		if err := httpjson.Get(ctx, s.n.port.Client(), "https://"+string(id)+"/keys/seal", &keys); err != nil {
 			lost = false
 			s.n.log.Debug("a node does not give the seal key", "node", id, "err", err)
 			continue
@@ -127,9 +130,7 @@ func (s sealKeys) fetch(ctx context.Context, r fsm.KeyRotation) ([]byte, error) 
 
 // again begins KeyAccept once more, with another key.
 func (s sealKeys) again(ctx context.Context, r fsm.KeyRotation) error {
-	var cmd fsm.Command
-	err := s.n.control.View(func(v *fsm.View) error {
-		d := fsm.NewDraft(v)
+	return cluster.Update(ctx, s.n.control, func(d *fsm.Draft) error {
 		have, _ := fsm.KeyRotations.Read(d, fsm.KeySeal)
 		if have.Rev != r.Rev {
 			return fsm.ErrConflict
@@ -139,18 +140,13 @@ func (s sealKeys) again(ctx context.Context, r fsm.KeyRotation) error {
 			return err
 		}
 		fsm.KeyRotations.Save(d, fsm.KeySeal, have)
-		cmd = d.Command()
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
-	defer cancel()
-	return s.n.control.Propose(ctx, cmd)
 }
 
-func (n *Node) serveSealKeys(w http.ResponseWriter, _ *http.Request) { n.sendJSON(w, n.box.Keys()) }
+func (n *Node) serveSealKeys(w http.ResponseWriter, _ *http.Request) {
+	httpjson.Write(w, n.log, n.box.Keys())
+}
 
 func (s sealKeys) Work(ctx context.Context, r fsm.KeyRotation) (time.Duration, error) {
 	switch r.Step {
@@ -192,7 +188,7 @@ func (s sealKeys) renewAll(ctx context.Context) error {
 		case err != nil:
 			return err
 		case len(batch.Values) > 0:
-			attempt, cancel := context.WithTimeout(ctx, proposePatience)
+			attempt, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 			err := s.n.control.Propose(attempt, batch)
 			if cancel(); err != nil {
 				return err
@@ -208,7 +204,7 @@ func (s sealKeys) renewAll(ctx context.Context) error {
 	}
 }
 
-// Limits of the log entries that renew secrets.
+// nodedir.Limits of the log entries that renew secrets.
 const (
 	renewValues = 256
 	renewBytes  = 256 << 10

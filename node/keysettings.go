@@ -10,6 +10,7 @@ import (
 	"hive/fsm"
 	"hive/node/admin"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 )
 
 // settingsKeys rotates the key that signs the settings. A node believes a new one only if one that it believes already has signed it.
@@ -39,7 +40,7 @@ func (s settingsKeys) Enter(d *fsm.Draft, c *fsm.Cluster, r *fsm.KeyRotation) (e
 }
 
 func (s settingsKeys) Hold(_ context.Context, c fsm.Cluster, r fsm.KeyRotation) error {
-	return s.n.dir.alone(func() error {
+	return s.n.dir.WithConfigLock(func() error {
 		cfg, err := s.n.dir.LoadConfig()
 		if err != nil {
 			return err
@@ -54,7 +55,7 @@ func (s settingsKeys) Hold(_ context.Context, c fsm.Cluster, r fsm.KeyRotation) 
 		if bytes.Equal(cfg.SigningKey, c.SigningKey) && bytes.Equal(cfg.OtherSigningKey, r.Known) {
 			return nil
 		}
-		return s.n.rewriteConfig(func(cfg *Config) { cfg.SigningKey, cfg.OtherSigningKey = c.SigningKey, r.Known })
+		return s.n.dir.RewriteConfig(func(cfg *nodedir.Config) { cfg.SigningKey, cfg.OtherSigningKey = c.SigningKey, r.Known })
 	})
 }
 

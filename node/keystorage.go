@@ -7,6 +7,7 @@ import (
 
 	"hive/fsm"
 	"hive/node/admin"
+	"hive/node/cluster"
 )
 
 // storageKeys gives each account a new key, and seals the keys of volumes, snapshots and objects with it. The data stays as it is. The older keys
@@ -64,7 +65,7 @@ func (s storageKeys) renewAccounts(ctx context.Context, before int64) error {
 }
 
 func (storageKeys) propose(ctx context.Context, g *group, cmd fsm.Command) error {
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	return g.Propose(ctx, cmd)
 }

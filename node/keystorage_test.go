@@ -18,8 +18,8 @@ import (
 	ssmtypes "github.com/aws/aws-sdk-go-v2/service/ssm/types"
 
 	"hive/fsm"
-	"hive/node"
-	"hive/node/backup"
+	"hive/node/backup/archive"
+	"hive/node/cluster"
 	"hive/node/testcluster"
 )
 
@@ -44,7 +44,7 @@ func TestABackupDuringARotationIsRestored(t *testing.T) {
 		return put(c.Nodes[0], "after")
 	})
 	made := createBackup(t, c, dir)
-	from, err := backup.Open(t.Context(), must(backup.At(fsm.BackupPlace{Directory: dir}, "")), made.Name, key)
+	from, err := archive.Open(t.Context(), must(archive.At(fsm.BackupPlace{Directory: dir}, "")), made.Name, key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,14 +62,14 @@ func TestABackupDuringARotationIsRestored(t *testing.T) {
 }
 
 func ssmOf(n *testcluster.Node, who aws.CredentialsProvider) *ssm.Client {
-	return ssm.New(ssm.Options{Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(n.IP, node.APIPort)), Credentials: who})
+	return ssm.New(ssm.Options{Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(n.IP, cluster.APIPort)), Credentials: who})
 }
 
 func TestTheKeysOfDataAreSealedAgainAndTheDataStays(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 1)
 	n, user := c.Nodes[0], credentialsOf(t, c)
-	at := aws.String("http://" + net.JoinHostPort(n.IP, node.APIPort))
+	at := aws.String("http://" + net.JoinHostPort(n.IP, cluster.APIPort))
 	objects := s3.New(s3.Options{Region: testcluster.Region, BaseEndpoint: at, Credentials: user, UsePathStyle: true})
 	if _, err := objects.CreateBucket(t.Context(), &s3.CreateBucketInput{
 		Bucket: aws.String("kept"), CreateBucketConfiguration: &s3types.CreateBucketConfiguration{LocationConstraint: testcluster.Region},
@@ -102,10 +102,10 @@ func TestTheKeysOfDataAreSealedAgainAndTheDataStays(t *testing.T) {
 
 	// The second key of the account seals the data keys of the objects, the snapshot and its volume.
 	key, dir := newKey(t, c), t.TempDir()
-	from := must(backup.Open(t.Context(), must(backup.At(fsm.BackupPlace{Directory: dir}, "")), createBackup(t, c, dir).Name, key))
+	from := must(archive.Open(t.Context(), must(archive.At(fsm.BackupPlace{Directory: dir}, "")), createBackup(t, c, dir).Name, key))
 	found := map[uint32]int{}
 	for _, p := range from.Groups() {
-		m := must(backup.OpenState(filepath.Join(dir, string(p.Group)), p.Group))
+		m := must(archive.OpenState(filepath.Join(dir, string(p.Group)), p.Group))
 		if err := from.Load(t.Context(), p, m); err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/tick"
+	"hive/node/cluster"
 )
 
 // leadersEvery is the interval between checks of the groups' leaders.
@@ -35,7 +36,7 @@ func (n *Node) recordLeaders(ctx context.Context) error {
 			if known == n.cfg.Node || term >= now {
 				continue
 			}
-			short, cancel := context.WithTimeout(ctx, proposePatience)
+			short, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 			err = n.control.Propose(short, &fsm.RecordLeader{Group: g.id, Node: n.cfg.Node, Term: now})
 			cancel()
 			if err != nil && ctx.Err() == nil && !errors.Is(err, fsm.ErrConflict) {

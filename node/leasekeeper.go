@@ -12,35 +12,33 @@ import (
 	"hive/fsm"
 	"hive/net/dataplane"
 	"hive/node/lease"
+	"hive/node/nodedir"
 	"hive/node/peer"
 	"hive/vm"
 )
 
-// leaseDir returns the directory through which the daemon and the lease keeper share the leases.
-func (c Config) leaseDir() string { return "/run/hive-lease-" + c.hostTag() }
-
 // KeepLeases is the lease keeper: a process that extends the leases of a node's guests while its daemon is killed,
 // paused or stopped. It returns when no guest is left, or when another daemon than the given one has renewed the
 // node's lease.
-func KeepLeases(ctx context.Context, dir Dir, daemon string, log *slog.Logger) error {
+func KeepLeases(ctx context.Context, dir nodedir.Dir, daemon string, log *slog.Logger) error {
 	cfg, err := dir.LoadConfig()
 	if err != nil {
 		return err
 	}
-	network, err := dataplane.New(dataplane.Config{Node: cfg.Node, Tag: cfg.hostTag(), Log: log})
+	network, err := dataplane.New(dataplane.Config{Node: cfg.Node, Tag: cfg.HostTag(), Log: log})
 	if err != nil {
 		return err
 	}
-	holder := lease.Holder{Node: cfg.Node, Daemon: daemon, Dir: cfg.leaseDir(), Fence: network}
+	holder := lease.Holder{Node: cfg.Node, Daemon: daemon, Dir: cfg.LeaseDir(), Fence: network}
 	holder.Ask = func(ctx context.Context, node fsm.NodeID, addr string) ([]fsm.InstanceID, error) {
-		identity, err := dir.readIdentity(cfg.Node) // the daemon may have renewed it
+		identity, err := readIdentity(dir, cfg.Node) // the daemon may have renewed it
 		if err != nil {
 			return nil, err
 		}
 		resolve := func(fsm.NodeID) (string, bool) { return addr, true }
 		return askWitness(ctx, peer.NewClient(peer.Config{Identity: identity, Resolve: resolve, Log: log}), node)
 	}
-	for failing := false; vm.AnyRunning(dir.path("vm")); {
+	for failing := false; vm.AnyRunning(dir.Path("vm")); {
 		_, err := holder.Extend(ctx)
 		if errors.Is(err, lease.ErrReplaced) {
 			return nil
@@ -58,12 +56,12 @@ func KeepLeases(ctx context.Context, dir Dir, daemon string, log *slog.Logger) e
 	return nil
 }
 
-func (d Dir) readIdentity(node fsm.NodeID) (*peer.Identity, error) {
-	ca, err := os.ReadFile(d.path(fileCA))
+func readIdentity(d nodedir.Dir, node fsm.NodeID) (*peer.Identity, error) {
+	ca, err := os.ReadFile(d.Path(nodedir.FileCA))
 	if err != nil {
 		return nil, err
 	}
-	chain, err := d.certificate(ca)
+	chain, err := d.Certificate(ca)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +74,7 @@ func (d Dir) readIdentity(node fsm.NodeID) (*peer.Identity, error) {
 
 // startKeeper starts the lease keeper unless it runs.
 func (l *hostLease) startKeeper() error {
-	if l.n.opts.Program == "" || l.keeping.Load() || !vm.AnyRunning(l.n.dir.path("vm")) {
+	if l.n.opts.Program == "" || l.keeping.Load() || !vm.AnyRunning(l.n.dir.Path("vm")) {
 		return nil
 	}
 	log, err := os.OpenFile(l.holder.Dir+"/keeper.log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/node/cluster"
 	"hive/raftnode"
 )
 
@@ -20,7 +21,7 @@ func (n *Node) readable(entry []byte) error {
 		select {
 		case <-n.control.Ready():
 			level, err = n.clusterLevel()
-		case <-time.After(proposePatience):
+		case <-time.After(cluster.ProposeTimeout):
 			err = fmt.Errorf("%w: %w", raftnode.ErrNoLeader, err)
 		}
 	}
@@ -85,7 +86,7 @@ func (n *Node) keepLevel(ctx context.Context) error {
 		if err != nil || now <= have {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, proposePatience)
+		ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 		defer cancel()
 		if have == 1 && now >= 3 {
 			if err := n.registry.KeepFirstDefaults(ctx); err != nil && !errors.Is(err, fsm.ErrExists) {

@@ -13,6 +13,7 @@ import (
 	"hive/gossip/discover"
 	"hive/internal/trace"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 	"hive/raftnode"
 )
 
@@ -28,7 +29,7 @@ func (n *Node) runMembership(ctx context.Context) error {
 	}
 	keeper := &cluster.Keeper{
 		Group: n.control, Node: n.cfg.Node, Epoch: n.epoch.Load(), Log: n.log,
-		Write: func(raw []byte) error { return n.dir.write(fileBundle, raw, 0o644) },
+		Write: func(raw []byte) error { return n.dir.Write(nodedir.FileBundle, raw, 0o644) },
 		Believed: func(b cluster.Bundle) {
 			n.tune(&b.Tuning) // before the epoch: see tuningAt
 			n.epoch.Store(b.Epoch)
@@ -37,7 +38,7 @@ func (n *Node) runMembership(ctx context.Context) error {
 		},
 	}
 	self := discover.Found{
-		Cluster: n.cfg.ClusterID, Node: n.cfg.Node, Region: n.cfg.Region, Addr: net.JoinHostPort(n.cfg.Advertise, ClusterPort),
+		Cluster: n.cfg.ClusterID, Node: n.cfg.Node, Region: n.cfg.Region, Addr: net.JoinHostPort(n.cfg.Advertise, cluster.Port),
 	}
 	parts := []worker{
 		restartable("quarantine", n.workers.Run),
@@ -66,12 +67,12 @@ func (n *Node) runMembership(ctx context.Context) error {
 
 // readBundle loads the settings that the node wrote earlier, if their signature is valid.
 func (n *Node) readBundle() error {
-	b, err := n.dir.bundle(n.cfg)
+	b, err := n.dir.Bundle(n.cfg)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil // it is written again from the state
 	}
 	if err != nil {
-		n.log.Warn("the settings on disk are not believed and will be written again", "file", n.dir.path(fileBundle), "err", err)
+		n.log.Warn("the settings on disk are not believed and will be written again", "file", n.dir.Path(nodedir.FileBundle), "err", err)
 		return nil
 	}
 	n.tune(&b.Tuning)
@@ -99,7 +100,7 @@ func (n *Node) afterReplay(ctx context.Context, part func(context.Context) error
 // proposed.
 func (n *Node) found(ctx context.Context) error {
 	var g genesis
-	err := n.dir.readJSON(fileGenesis, &g)
+	err := n.dir.ReadJSON(nodedir.FileGenesis, &g)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -109,7 +110,7 @@ func (n *Node) found(ctx context.Context) error {
 	for _, entry := range g.Commands {
 		cmd, err := fsm.DecodeCommand(fsm.Control, entry)
 		if err != nil {
-			return fmt.Errorf("%s is damaged: %w", n.dir.path(fileGenesis), err)
+			return fmt.Errorf("%s is damaged: %w", n.dir.Path(nodedir.FileGenesis), err)
 		}
 		if err := n.propose(ctx, cmd); err != nil && !errors.Is(err, fsm.ErrExists) {
 			if ctx.Err() != nil {
@@ -121,14 +122,11 @@ func (n *Node) found(ctx context.Context) error {
 	return nil
 }
 
-// proposePatience is how long one attempt waits for a leader.
-const proposePatience = 10 * time.Second
-
 // propose waits for a leader as long as ctx allows, and returns once the command applies on every node. It may
 // propose cmd more than once, so cmd must be idempotent.
 func (n *Node) propose(ctx context.Context, cmd fsm.Command) error {
 	for {
-		attempt, cancel := context.WithTimeout(ctx, proposePatience)
+		attempt, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 		err := n.control.ProposeEverywhere(attempt, cmd)
 		cancel()
 		if ctx.Err() != nil || !errors.Is(err, raftnode.ErrNoLeader) && !errors.Is(err, raftnode.ErrUnknownOutcome) {
@@ -170,12 +168,12 @@ func (n *Node) tellAddress(ctx context.Context) (done bool, err error) {
 	if err != nil || !known {
 		return false, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
-	addr, gossip := net.JoinHostPort(n.cfg.Advertise, ClusterPort), net.JoinHostPort(n.cfg.Advertise, GossipPort)
+	addr, gossip := net.JoinHostPort(n.cfg.Advertise, cluster.Port), net.JoinHostPort(n.cfg.Advertise, cluster.GossipPort)
 	err = n.registry.Update(ctx, n.cfg.Node, func(m *fsm.Member) bool {
-		same := m.Addr == addr && m.Gossip == gossip && m.Version == Version && slices.Equal(m.Caps, n.cfg.Caps)
-		m.Addr, m.Gossip, m.Version, m.Caps = addr, gossip, Version, n.cfg.Caps
+		same := m.Addr == addr && m.Gossip == gossip && m.Version == cluster.Version && slices.Equal(m.Caps, n.cfg.Caps)
+		m.Addr, m.Gossip, m.Version, m.Caps = addr, gossip, cluster.Version, n.cfg.Caps
 		return !same
 	})
 	return err == nil, err

@@ -11,6 +11,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/metrics"
+	"hive/node/cluster"
 )
 
 // serveMetrics answers Prometheus, on ports that tenants reach too. So it asks for the cluster's token.
@@ -72,7 +73,7 @@ func (n *Node) sendMetrics(w http.ResponseWriter, _ *http.Request) {
 // page collects the node's metrics. It never waits for a disk.
 func (n *Node) page(now time.Time) *metrics.Page {
 	p := &metrics.Page{}
-	p.Set("hive_node_info", 1, string(n.cfg.Node), Version)
+	p.Set("hive_node_info", 1, string(n.cfg.Node), cluster.Version)
 	p.Set("hive_start_time_seconds", float64(n.began.UnixMilli())/1000)
 	p.Flag("hive_ready", n.ready() == nil && len(n.serving.list()) > 0)
 	p.Set("hive_certificate_expiry_seconds", float64(n.identity.Certificate().Leaf.NotAfter.Unix()))

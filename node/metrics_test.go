@@ -18,8 +18,8 @@ import (
 	"testing"
 
 	"hive/internal/metrics"
-	"hive/node"
 	"hive/node/admin"
+	"hive/node/cluster"
 	"hive/node/testcluster"
 )
 
@@ -93,7 +93,7 @@ func testScrape(t *testing.T, c *testcluster.Cluster) {
 // testCatalogue leaves out what only nodes with instances have, because tests may run where no networks can be made.
 func testCatalogue(t *testing.T, c *testcluster.Cluster) {
 	t.Helper()
-	resp, err := http.Get("http://" + net.JoinHostPort(c.Nodes[0].IP, node.APIPort)) // a request that can be counted
+	resp, err := http.Get("http://" + net.JoinHostPort(c.Nodes[0].IP, cluster.APIPort)) // a request that can be counted
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"hive/internal/awscall"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 	"hive/node/testcluster"
 )
 
@@ -80,11 +80,11 @@ func TestADeletedBucketIsBackAsItWasBefore(t *testing.T) {
 	}
 	save()
 
-	at := backup.Directory(dir)
-	if _, err := backup.ChooseAt(ctx, at, backup.Latest, time.Now().Add(time.Hour)); !errors.Is(err, backup.ErrMoment) || !strings.Contains(err.Error(), "every moment of") {
+	at := archive.Directory(dir)
+	if _, err := archive.ChooseAt(ctx, at, archive.Latest, time.Now().Add(time.Hour)); !errors.Is(err, archive.ErrMoment) || !strings.Contains(err.Error(), "every moment of") {
 		t.Errorf("a moment to come: %v", err)
 	}
-	m, err := backup.ChooseAt(ctx, at, backup.Latest, before)
+	m, err := archive.ChooseAt(ctx, at, archive.Latest, before)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,7 @@ import (
 	"hive/net/dns"
 	"hive/net/imds"
 	"hive/net/vpc"
+	"hive/node/nodedir"
 )
 
 // openNetwork creates the data plane with its metadata service and its ports for the AWS API. announce learns which public addresses the node has.
@@ -34,7 +35,7 @@ func (n *Node) openNetwork(compute *ec2.Service, front *awsd.Server, announce fu
 		return nil, err
 	}
 	return dataplane.New(dataplane.Config{
-		Node: n.cfg.Node, Tag: n.cfg.hostTag(), Control: n.control, Underlay: n.underlay,
+		Node: n.cfg.Node, Tag: n.cfg.HostTag(), Control: n.control, Underlay: n.underlay,
 		Metadata: metadata, API: guestAPI{n, front}, Resolvers: dns.System("/etc/resolv.conf"), Log: n.log,
 		Clock:       n.clock.Now,
 		Configured:  n.tuned,
@@ -125,7 +126,7 @@ func (n *Node) underlay() map[fsm.NodeID]vpc.Underlay {
 		}
 		port := m.Meta.VXLAN
 		if port == 0 {
-			port = vxlanPort
+			port = nodedir.DefaultVXLANPort
 		}
 		out[m.Node] = vpc.Underlay{IP: addr.Unmap(), Port: uint16(port), Lost: !n.alive(m.Node), Encrypts: m.Meta.Encrypts}
 	}

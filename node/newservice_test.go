@@ -25,8 +25,8 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/internal/awscall"
-	"hive/node"
 	"hive/node/admin"
+	"hive/node/cluster"
 	"hive/node/testcluster"
 )
 
@@ -238,7 +238,7 @@ func TestAServiceIsOneValue(t *testing.T) {
 }
 
 func endpoint(c *testcluster.Cluster) string {
-	return "http://" + net.JoinHostPort(c.Nodes[0].IP, node.APIPort)
+	return "http://" + net.JoinHostPort(c.Nodes[0].IP, cluster.APIPort)
 }
 
 // sdkClients returns clients of IAM and CloudTrail with the root user's key.

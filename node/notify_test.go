@@ -22,8 +22,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hive/fsm"
-	"hive/node"
 	"hive/node/admin"
+	"hive/node/cluster"
 	"hive/node/testcluster"
 )
 
@@ -134,7 +134,7 @@ func s3client(t *testing.T, c *testcluster.Cluster, n *testcluster.Node) *s3.Cli
 	_, secret, _ := strings.Cut(string(file), "aws_secret_access_key = ")
 	secret, _, _ = strings.Cut(secret, "\n")
 	return s3.New(s3.Options{
-		Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(n.IP, node.APIPort)), UsePathStyle: true,
+		Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(n.IP, cluster.APIPort)), UsePathStyle: true,
 		Credentials: credentials.NewStaticCredentialsProvider(c.Init.AccessKey, secret, ""),
 	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"hive/fsm"
 	"hive/node/admin"
+	"hive/node/internal/httpjson"
 )
 
 // instruments implements operator.Instruments. It asks the other nodes over the cluster port, below /observe/.
@@ -104,16 +105,16 @@ func (n *Node) serveObserve(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		n.sendJSON(w, n.observed(time.Duration(seconds)*time.Second))
+		httpjson.Write(w, n.log, n.observed(time.Duration(seconds)*time.Second))
 	case "files":
-		n.sendJSON(w, n.files(r.Context()))
+		httpjson.Write(w, n.log, n.files(r.Context()))
 	case "log-level":
 		var ch admin.LogLevelChange
 		if err := json.NewDecoder(r.Body).Decode(&ch); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		n.sendJSON(w, n.logLevelOf(ch))
+		httpjson.Write(w, n.log, n.logLevelOf(ch))
 	default:
 		http.NotFound(w, r)
 	}

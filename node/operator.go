@@ -11,6 +11,7 @@ import (
 	"hive/fsm"
 	"hive/node/admin"
 	"hive/node/admin/socket"
+	"hive/node/cluster"
 	"hive/node/operator"
 	"hive/shard"
 )
@@ -21,8 +22,8 @@ func (n *Node) newOperators() *operator.Service {
 		groups = append(groups, g)
 	}
 	return operator.New(operator.Config{
-		APIPort: APIPort, Instruments: instruments{n},
-		Cluster: n.cfg.ClusterID, CA: n.trusted, Region: n.cfg.Region, JoinCommand: func(token string) string { return joinCommand(n.cfg, token) },
+		APIPort: cluster.APIPort, Instruments: instruments{n},
+		Cluster: n.cfg.ClusterID, CA: n.trusted, Region: n.cfg.Region, JoinCommand: func(token string) string { return n.cfg.JoinCommand(token) },
 		Control: patient{n.control, n}, Groups: groups, Registry: n.registry, Sealer: n.box,
 		Nodes: peers{n}, Self: self{n}, Blobs: blobs{n}, Trail: n.trail, Providers: n.who.users, Keys: n.keys, Tenants: n.tenants, Events: n.events.credentials, Dial: n.connect, Move: n.moveInstance,
 		LacksBaseline: n.lacksBaseline,
@@ -34,7 +35,7 @@ func (n *Node) newOperators() *operator.Service {
 
 // serveAdmin serves operators on the node's unix socket.
 func (n *Node) serveAdmin(ctx context.Context) error {
-	return socket.Serve(ctx, n.dir.path(admin.Socket), socket.Handler(socket.Config{
+	return socket.Serve(ctx, n.dir.Path(admin.Socket), socket.Handler(socket.Config{
 		Operator: n.operator, Log: n.log,
 		Others: map[string]http.Handler{
 			"GET /v1/events":                 &n.events,
@@ -65,7 +66,7 @@ func (p patient) Propose(ctx context.Context, cmd fsm.Command) error { return p.
 
 // ReadIndex fails if there is no leader for a while.
 func (p patient) ReadIndex(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	return p.group.ReadIndex(ctx)
 }
@@ -77,7 +78,7 @@ type self struct{ n *Node }
 func (s self) About() admin.Status {
 	n := s.n
 	out := admin.Status{
-		ClusterID: n.cfg.ClusterID, Region: n.cfg.Region, Node: n.cfg.Node, Version: Version, Epoch: n.epoch.Load(), Serving: n.serving.list(),
+		ClusterID: n.cfg.ClusterID, Region: n.cfg.Region, Node: n.cfg.Node, Version: cluster.Version, Epoch: n.epoch.Load(), Serving: n.serving.list(),
 	}
 	if also := n.alsoAt.Load(); also != nil {
 		out.AlsoAt = *also
@@ -250,7 +251,7 @@ func (b blobs) Placement(v *fsm.View, wish fsm.Placing) (out admin.Placement, er
 
 // Scrub verifies the node's shards.
 func (b blobs) Scrub(ctx context.Context) (admin.Scrub, error) {
-	store, err := started(ctx, &b.n.blobs.store)
+	store, err := b.n.blobs.store.Wait(ctx)
 	if err != nil {
 		return admin.Scrub{}, err
 	}

@@ -72,7 +72,7 @@ func (n *Node) offerPlaces(ctx context.Context, table *shard.Table, absent *abse
 	if plan == nil {
 		return n.movePlaces(ctx, table, members, wish)
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	if err := n.control.Propose(ctx, plan); err != nil {
 		return err
@@ -102,7 +102,7 @@ func (n *Node) movePlaces(ctx context.Context, table *shard.Table, members []sha
 		want.Even, want.To = true, back
 		plan, busy = shard.PlanMoves(table, members, want)
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	if plan != nil {
 		// Writes of every node have to use the new places before the new nodes look for what they lack.
@@ -123,19 +123,10 @@ func (n *Node) movePlaces(ctx context.Context, table *shard.Table, members []sha
 }
 
 func (n *Node) changePlacing(ctx context.Context, change func(*fsm.Placing)) error {
-	var cmd fsm.Command
-	err := n.control.View(func(v *fsm.View) error {
-		d := fsm.NewDraft(v)
+	return cluster.Update(ctx, n.control, func(d *fsm.Draft) error {
 		fsm.ChangePlacing(d, change)
-		cmd = d.Command()
 		return nil
 	})
-	if err != nil || cmd == nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
-	defer cancel()
-	return n.control.Propose(ctx, cmd)
 }
 
 // objectNodes returns the members that keep objects, with their weights.
@@ -167,7 +158,7 @@ func (n *Node) fillPlaces(ctx context.Context, store *shard.Store, table *shard.
 	if err := store.Repair(ctx); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	if err := n.control.Propose(ctx, &fsm.SettlePartitions{Settled: given, Node: n.cfg.Node}); err != nil {
 		return fmt.Errorf("settle %d partitions: %w", len(given), err)

@@ -15,7 +15,7 @@ import (
 // listen opens the cluster port. Connections wait until its stage runs.
 func (n *Node) listen() error {
 	var err error
-	n.port, err = peer.Listen(net.JoinHostPort(n.cfg.Bind, ClusterPort), peer.Config{
+	n.port, err = peer.Listen(net.JoinHostPort(n.cfg.Bind, cluster.Port), peer.Config{
 		Identity: n.identity, Admit: n.admit, Resolve: n.resolve, Log: n.log, Around: trace.Transport,
 		Public: []string{cluster.JoinPath, cluster.RosterPath}, ExpiryClock: n.clock.Expiry,
 	})

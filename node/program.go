@@ -12,6 +12,8 @@ import (
 
 	"hive/fsm"
 	"hive/node/admin"
+	"hive/node/cluster"
+	"hive/node/internal/httpjson"
 )
 
 // ErrAgain is Run's answer when the node is to begin again, with the program that is installed by then.
@@ -22,7 +24,7 @@ const programTimeout = 10 * time.Second
 
 // program compares the program that runs with the one that is installed in its place.
 func (n *Node) program(ctx context.Context) admin.Program {
-	out := admin.Program{Node: n.cfg.Node, Runs: Version}
+	out := admin.Program{Node: n.cfg.Node, Runs: cluster.Version}
 	fail := func(err error) admin.Program {
 		out.Error = err.Error()
 		return out
@@ -39,7 +41,7 @@ func (n *Node) program(ctx context.Context) admin.Program {
 		return fail(err)
 	}
 	if out.Other = !os.SameFile(runs, installed); !out.Other {
-		out.Installed = Version
+		out.Installed = cluster.Version
 		return out
 	}
 	ctx, cancel := context.WithTimeout(ctx, programTimeout)
@@ -77,7 +79,7 @@ func (n *Node) endToBeginAgain() {
 const answerFirst = 200 * time.Millisecond
 
 func (n *Node) serveProgram(w http.ResponseWriter, r *http.Request) {
-	n.sendJSON(w, n.program(r.Context()))
+	httpjson.Write(w, n.log, n.program(r.Context()))
 }
 
 func (n *Node) serveAgain(w http.ResponseWriter, r *http.Request) {
@@ -94,8 +96,8 @@ func (p peers) Program(ctx context.Context, node fsm.NodeID) admin.Program {
 		return p.n.program(ctx)
 	}
 	out := admin.Program{Node: node}
-	err := p.n.getJSON(ctx, "https://"+string(node)+"/program", &out)
-	if status := (statusError{}); errors.As(err, &status) && status.code == http.StatusNotFound {
+	err := httpjson.Get(ctx, p.n.port.Client(), "https://"+string(node)+"/program", &out)
+	if httpjson.HasStatus(err, http.StatusNotFound) {
 		out.Old = true
 	}
 	if err != nil {
@@ -109,5 +111,5 @@ func (p peers) Restart(ctx context.Context, node fsm.NodeID) error {
 	if node == p.n.cfg.Node {
 		return p.n.again(ctx)
 	}
-	return p.n.postJSON(ctx, "https://"+string(node)+"/restart", struct{}{}, nil)
+	return httpjson.Post(ctx, p.n.port.Client(), "https://"+string(node)+"/restart", struct{}{}, nil)
 }

@@ -13,6 +13,7 @@ import (
 	"hive/gossip"
 	"hive/internal/supervise"
 	"hive/node/admin"
+	"hive/node/internal/httpjson"
 	"hive/raftnode"
 	"hive/shard"
 )
@@ -49,7 +50,7 @@ func (n *Node) serveLogEnds(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	n.sendJSON(w, out)
+	httpjson.Write(w, n.log, out)
 }
 
 // recovery implements operator.Recovery.
@@ -99,7 +100,7 @@ func (r recovery) survey(ctx context.Context) (survivors []logEnds, lost []fsm.N
 		work.Go(func() {
 			if id == n.cfg.Node {
 				answers[i], errs[i] = n.logEnds()
-			} else if err := n.getJSON(ctx, "https://"+string(id)+"/recovery", &answers[i]); err != nil {
+			} else if err := httpjson.Get(ctx, n.port.Client(), "https://"+string(id)+"/recovery", &answers[i]); err != nil {
 				errs[i] = fmt.Errorf("%s is alive but does not tell its log: %w", id, err)
 			}
 		})
@@ -266,9 +267,8 @@ const noticeWithin = 20 * time.Second
 // tell gives an order to another survivor. It asks again while that refuses to keep it. An order to begin is given once, as all have agreed.
 func (r recovery) tell(ctx context.Context, node fsm.NodeID, order recoveryOrder) error {
 	for end := time.Now().Add(noticeWithin); ; {
-		err := r.n.postJSON(ctx, "https://"+string(node)+"/recovery", order, nil)
-		refused := statusError{}
-		if order.Begun || !errors.As(err, &refused) || refused.code != http.StatusConflict || time.Now().After(end) {
+		err := httpjson.Post(ctx, r.n.port.Client(), "https://"+string(node)+"/recovery", order, nil)
+		if order.Begun || !httpjson.HasStatus(err, http.StatusConflict) || time.Now().After(end) {
 			return err
 		}
 		select {
@@ -291,7 +291,7 @@ func (n *Node) takeOrder(w http.ResponseWriter, r *http.Request) {
 	case order.Begun:
 		err = n.startEra(order)
 	default:
-		err = n.dir.writeJSON(fileRecovery, order)
+		err = n.dir.WriteJSON(fileRecovery, order)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)

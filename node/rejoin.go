@@ -5,21 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"hive/node/cluster"
+	"hive/node/nodedir"
 )
 
 // reuse handles a join on a directory that already holds a node. It reports whether the cluster confirms that node as
 // a member. If the node was evicted, reuse prepares the directory for a new join.
-func (o JoinOptions) reuse(ctx context.Context, have Config, token cluster.JoinToken) (member bool, err error) {
+func (o JoinOptions) reuse(ctx context.Context, have nodedir.Config, token cluster.JoinToken) (member bool, err error) {
 	if have.Superseded == "" {
 		if have.Name != o.Name || have.Region != o.Region || have.Zone != o.Zone || have.ClusterID != token.Cluster {
 			return false, fmt.Errorf("%w: %s is node %s of cluster %s: choose another --data-dir",
-				ErrUsed, o.Dir, have.Name, have.ClusterID)
+				nodedir.ErrUsed, o.Dir, have.Name, have.ClusterID)
 		}
 		err := o.withMember(ctx, token, func(ctx context.Context, host string) (err error) {
 			member, err = o.confirm(ctx, host, have, token)
@@ -35,9 +33,9 @@ func (o JoinOptions) reuse(ctx context.Context, have Config, token cluster.JoinT
 	}
 	if have.Name != o.Name {
 		return false, fmt.Errorf("%w: %s has objects of %s: join with --node %s to keep them, or choose another --data-dir",
-			ErrUsed, o.Dir, have.Name, have.Name)
+			nodedir.ErrUsed, o.Dir, have.Name, have.Name)
 	}
-	unlock, err := Dir(o.Dir).lock()
+	unlock, err := nodedir.Dir(o.Dir).Lock()
 	if err != nil {
 		return false, fmt.Errorf("%w, and %w: run `hive stop --hive-dir %s` and join again", ErrEvicted, err, o.Dir)
 	}
@@ -46,25 +44,25 @@ func (o JoinOptions) reuse(ctx context.Context, have Config, token cluster.JoinT
 	if err := ClearHost(ctx, o.Dir, slog.New(slog.DiscardHandler)); err != nil {
 		return false, fmt.Errorf("stop the guests of the former node: %w", err)
 	}
-	return false, Dir(o.Dir).retire()
+	return false, nodedir.Dir(o.Dir).Retire()
 }
 
 // confirm asks a member whether the node in the directory is a member too. If not, it marks the node as superseded.
-func (o JoinOptions) confirm(ctx context.Context, host string, have Config, token cluster.JoinToken) (bool, error) {
-	dir := Dir(o.Dir)
+func (o JoinOptions) confirm(ctx context.Context, host string, have nodedir.Config, token cluster.JoinToken) (bool, error) {
+	dir := nodedir.Dir(o.Dir)
 	roster, err := cluster.AskRoster(ctx, host, token)
 	if errors.Is(err, cluster.ErrNoRoster) {
-		cert, err := dir.certificate(nil)
+		cert, err := dir.Certificate(nil)
 		if err == nil {
 			err = cluster.CheckCertificate(ctx, host, token, cert)
 		}
 		return err == nil, err
 	}
-	switch known := dir.loadRoster(have).Roster; {
+	switch known := dir.LoadRoster(have).Roster; {
 	case err != nil:
 		return false, err
 	case roster.Evicts(have.Node, known):
-		_, err := dir.supersede(roster.Era)
+		_, err := dir.Supersede(roster.Era)
 		return false, err
 	case roster.Lists(have.Node, known.Members[have.Node]):
 		return true, nil
@@ -103,22 +101,4 @@ func (o JoinOptions) withMember(
 			return err
 		}
 	}
-}
-
-// formerDisks returns the disks of the node that was last retired from the directory. They still have its shards.
-func (d Dir) formerDisks(name string) ([]Disk, error) {
-	entries, err := os.ReadDir(string(d))
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range slices.Backward(entries) {
-		if former := Dir(d.path(e.Name())); strings.HasPrefix(e.Name(), retired) && former.exists(fileNode) {
-			cfg, err := former.LoadConfig()
-			if err != nil || cfg.Name != name {
-				return nil, err
-			}
-			return cfg.Disks, nil
-		}
-	}
-	return nil, nil
 }

@@ -19,6 +19,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/node/cluster"
 	"hive/s3"
 	"hive/s3/replicate"
 )
@@ -63,7 +64,7 @@ func (n replication) Test(ctx context.Context, t fsm.ReplicationTarget) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	return c.Versioned(ctx)
 }

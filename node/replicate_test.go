@@ -19,8 +19,8 @@ import (
 
 	"hive/fsm"
 	"hive/internal/awscall"
-	"hive/node"
 	"hive/node/admin"
+	"hive/node/cluster"
 	"hive/node/testcluster"
 )
 
@@ -45,7 +45,7 @@ func newSiteOf(t *testing.T, n int, buckets ...string) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := aws.Config{Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(c.Nodes[n-1].IP, node.APIPort)), Credentials: credentials.NewStaticCredentialsProvider(keys.AccessKey, keys.SecretKey, "")}
+	cfg := aws.Config{Region: testcluster.Region, BaseEndpoint: aws.String("http://" + net.JoinHostPort(c.Nodes[n-1].IP, cluster.APIPort)), Credentials: credentials.NewStaticCredentialsProvider(keys.AccessKey, keys.SecretKey, "")}
 	s := &site{Cluster: c, t: t, keys: keys, cfg: cfg, Client: s3.NewFromConfig(cfg, func(o *s3.Options) { o.UsePathStyle = true })}
 	for _, name := range buckets {
 		_, err := s.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &name, ObjectLockEnabledForBucket: aws.Bool(true),

@@ -17,8 +17,9 @@ import (
 
 	"hive/fsm"
 	"hive/internal/seal"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 	"hive/raftnode"
 )
 
@@ -27,8 +28,8 @@ type RestoreOptions struct {
 	Dir, Name, Zone string // the zone is "" for the region's zone a
 	Bind, Advertise string // "" means all addresses, and the detected one
 	Caps            []string
-	Limits          Limits
-	Backup          *backup.Opened
+	Limits          nodedir.Limits
+	Backup          *archive.Opened
 	To              time.Time // the moment that is wanted, up to which the log is applied; zero: that of the backup
 	Clock           func() time.Time
 	Progress        func(step string)
@@ -62,8 +63,8 @@ func Restore(ctx context.Context, o RestoreOptions) (Restored, error) {
 	if err := o.normalise(); err != nil {
 		return Restored{}, err
 	}
-	dir := Dir(o.Dir)
-	if err := dir.clear(); err != nil {
+	dir := nodedir.Dir(o.Dir)
+	if err := prepareRestore(dir); err != nil {
 		return Restored{}, err
 	}
 	r := restoration{RestoreOptions: o, dir: dir}
@@ -71,49 +72,49 @@ func Restore(ctx context.Context, o RestoreOptions) (Restored, error) {
 	if err != nil {
 		return out, err
 	}
-	return out, os.RemoveAll(dir.path(dirRestoring))
+	return out, os.RemoveAll(dir.Path(dirRestoring))
 }
 
 func (o *RestoreOptions) normalise() error {
 	if o.Zone == "" {
 		o.Zone = o.Backup.Region + "a"
 	}
-	if err := errors.Join(cluster.CheckPlace(o.Backup.Region, o.Zone), checkBind(o.Bind), o.Limits.check()); err != nil {
+	if err := errors.Join(cluster.CheckPlace(o.Backup.Region, o.Zone), nodedir.CheckBind(o.Bind), o.Limits.Validate()); err != nil {
 		return err
 	}
 	var err error
 	if o.Caps, err = cluster.CheckCaps(o.Caps); err != nil {
 		return err
 	}
-	o.Advertise, err = advertised(o.Bind, o.Advertise)
+	o.Advertise, err = nodedir.AdvertiseAddress(o.Bind, o.Advertise)
 	return err
 }
 
-// clear makes the directory empty if it is that of an interrupted restoration. It refuses any other one that has files.
-func (d Dir) clear() error {
-	if err := d.make(); err != nil {
+// prepareRestore makes the directory empty if it is that of an interrupted restoration. It refuses any other one that has files.
+func prepareRestore(d nodedir.Dir) error {
+	if err := d.Create(); err != nil {
 		return err
 	}
 	entries, err := os.ReadDir(string(d))
 	if err != nil {
 		return err
 	}
-	if len(entries) > 0 && (!d.exists(dirRestoring) || d.exists(fileNode)) {
-		return fmt.Errorf("%w: %s is not empty, and a backup is restored into an empty directory only: choose another --hive-dir", ErrUsed, d)
+	if len(entries) > 0 && (!d.Exists(dirRestoring) || d.Exists(nodedir.FileNode)) {
+		return fmt.Errorf("%w: %s is not empty, and a backup is restored into an empty directory only: choose another --hive-dir", nodedir.ErrUsed, d)
 	}
 	for _, e := range entries {
-		if err := os.RemoveAll(d.path(e.Name())); err != nil {
+		if err := os.RemoveAll(d.Path(e.Name())); err != nil {
 			return err
 		}
 	}
-	return errors.Join(os.Mkdir(d.path(dirRestoring), 0o700), d.sync())
+	return errors.Join(os.Mkdir(d.Path(dirRestoring), 0o700), d.Sync())
 }
 
 type restoration struct {
 	RestoreOptions
-	dir     Dir
+	dir     nodedir.Dir
 	box     *seal.Box
-	cfg     Config
+	cfg     nodedir.Config
 	nodeKey []byte
 	spki    []byte
 	keyHash []byte
@@ -139,9 +140,9 @@ func (r *restoration) run(ctx context.Context) (Restored, error) {
 	if r.spki, r.keyHash, err = cluster.PublicKey(r.nodeKey); err != nil {
 		return r.out, err
 	}
-	r.cfg = Config{
+	r.cfg = nodedir.Config{
 		Name: r.Name, Node: self, ClusterID: id, Region: r.Backup.Region, Zone: r.Zone, Bind: r.Bind, Advertise: r.Advertise, Caps: r.Caps,
-		IndexGroups: len(r.Backup.Groups()) - 1, Limits: r.Limits.chosen(),
+		IndexGroups: len(r.Backup.Groups()) - 1, Limits: r.Limits.ForNewNode(),
 	}
 	if r.To.IsZero() {
 		err = r.groups(ctx)
@@ -198,7 +199,7 @@ func (r *restoration) moment(ctx context.Context) error {
 }
 
 // states loads the states of some groups into all, and calls fn while they are open.
-func (r *restoration) states(ctx context.Context, groups []backup.Part, all map[fsm.GroupID]*fsm.Machine, fn func() error) error {
+func (r *restoration) states(ctx context.Context, groups []archive.Part, all map[fsm.GroupID]*fsm.Machine, fn func() error) error {
 	if len(groups) == 0 {
 		return fn()
 	}
@@ -210,8 +211,8 @@ func (r *restoration) states(ctx context.Context, groups []backup.Part, all map[
 }
 
 // state loads the state of a group for fn.
-func (r *restoration) state(ctx context.Context, p backup.Part, fn func(*fsm.Machine) error) (err error) {
-	m, err := backup.OpenState(r.dir.path(filepath.Join(dirRestoring, string(p.Group))), p.Group)
+func (r *restoration) state(ctx context.Context, p archive.Part, fn func(*fsm.Machine) error) (err error) {
+	m, err := archive.OpenState(r.dir.Path(filepath.Join(dirRestoring, string(p.Group))), p.Group)
 	if err != nil {
 		return err
 	}
@@ -276,13 +277,13 @@ func (r *restoration) refound(m *fsm.Machine) (cmd fsm.Refound, err error) {
 		return cmd, err
 	}
 	if saved.IndexGroups != r.cfg.IndexGroups {
-		return cmd, fmt.Errorf("%w: it has the states of %d index groups, and the cluster had %d", backup.ErrDamaged, r.cfg.IndexGroups, saved.IndexGroups)
+		return cmd, fmt.Errorf("%w: it has the states of %d index groups, and the cluster had %d", archive.ErrDamaged, r.cfg.IndexGroups, saved.IndexGroups)
 	}
 	now := r.Clock()
 	r.founded, cmd, err = cluster.Refound(r.cfg.ClusterID, saved, cluster.Founding{
 		Self: fsm.Member{
-			ID: r.cfg.Node, Addr: net.JoinHostPort(r.Advertise, ClusterPort), Gossip: net.JoinHostPort(r.Advertise, GossipPort),
-			Zone: r.Zone, Caps: r.Caps, Version: Version, Joined: now.Unix(), KeyHash: r.keyHash,
+			ID: r.cfg.Node, Addr: net.JoinHostPort(r.Advertise, cluster.Port), Gossip: net.JoinHostPort(r.Advertise, cluster.GossipPort),
+			Zone: r.Zone, Caps: r.Caps, Version: cluster.Version, Joined: now.Unix(), KeyHash: r.keyHash,
 		},
 		TokenLife: tokenLife, Now: now, Random: rand.Reader,
 	}, r.box)
@@ -295,7 +296,7 @@ func (r *restoration) refound(m *fsm.Machine) (cmd fsm.Refound, err error) {
 
 // found makes the directory of a group that begins with a state. Its log goes on behind the state, or behind end if that is later.
 func (r *restoration) found(id fsm.GroupID, class fsm.Class, state io.Reader, end uint64) error {
-	if err := os.MkdirAll(r.dir.path("raft"), 0o700); err != nil {
+	if err := os.MkdirAll(r.dir.Path("raft"), 0o700); err != nil {
 		return err
 	}
 	boot, err := bootID()
@@ -304,7 +305,7 @@ func (r *restoration) found(id fsm.GroupID, class fsm.Class, state io.Reader, en
 	}
 	nobody := func(context.Context, fsm.NodeID, fsm.GroupID) (net.Conn, error) { return nil, net.ErrClosed }
 	return raftnode.Found(raftnode.Config{
-		Group: id, Class: class, Node: r.cfg.Node, Dir: r.dir.path(filepath.Join("raft", string(id))), BootID: boot,
+		Group: id, Class: class, Node: r.cfg.Node, Dir: r.dir.Path(filepath.Join("raft", string(id))), BootID: boot,
 		Dial: nobody, Listener: silent{}, HTTP: http.DefaultClient, Log: slog.New(slog.DiscardHandler), // the group is not run
 	}, state, raftnode.Position{Index: end})
 }
@@ -323,11 +324,11 @@ func (r *restoration) store() error {
 		return err
 	}
 	err = errors.Join(
-		r.dir.equip(equipment{
-			sealKey: r.Backup.SealKey, gossipKey: r.founded.GossipKey, nodeKey: r.nodeKey, cert: cert,
-			ca: r.founded.Authority.PEM(), bundle: r.founded.Command.Cluster.Settings.Bundle,
+		r.dir.WriteKeyMaterial(nodedir.KeyMaterial{
+			SealKey: r.Backup.SealKey, GossipKey: r.founded.GossipKey, NodeKey: r.nodeKey, Cert: cert,
+			CA: r.founded.Authority.PEM(), Bundle: r.founded.Command.Cluster.Settings.Bundle,
 		}),
-		r.dir.writeHints(r.cfg.Region, []hint{{r.Name, r.Advertise}}, r.out.Accounts),
+		r.dir.WriteHints(r.cfg.Region, []nodedir.Hint{{Name: r.Name, Host: r.Advertise}}, r.out.Accounts),
 	)
 	if err != nil {
 		return err
@@ -336,6 +337,6 @@ func (r *restoration) store() error {
 	if !r.To.IsZero() {
 		r.out.Of = r.To.UTC()
 	}
-	r.out.JoinCommand, r.out.Endpoint, r.out.CAFile = joinCommand(r.cfg, r.founded.Token.String()), r.cfg.endpoint(), r.dir.path(fileCA)
-	return r.dir.writeJSON(fileNode, r.cfg)
+	r.out.JoinCommand, r.out.Endpoint, r.out.CAFile = r.cfg.JoinCommand(r.founded.Token.String()), r.cfg.Endpoint(), r.dir.Path(nodedir.FileCA)
+	return r.dir.WriteJSON(nodedir.FileNode, r.cfg)
 }

@@ -13,15 +13,16 @@ import (
 	"hive/internal/tick"
 	"hive/internal/vfs"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 	"hive/shard"
 )
 
 // emptyRoom returns how much the disks of a new node can hold, before the shard store runs. It returns 0 for a node that has shards, because
 // only the store knows how much they take.
 func (n *Node) emptyRoom() (holds int64) {
-	specs := n.diskSpecs()
+	specs := n.cfg.DiskSpecs(n.dir)
 	if len(specs) == 0 {
-		specs = []shard.DiskSpec{Disk{}.spec(n.dir)}
+		specs = []shard.DiskSpec{nodedir.Disk{}.Spec(n.dir)}
 	}
 	seen := map[uint64]bool{}
 	for _, spec := range specs {

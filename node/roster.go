@@ -4,73 +4,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"net/http"
-	"os"
 	"sync/atomic"
 	"time"
 
 	"hive/fsm"
 	"hive/internal/supervise"
 	"hive/node/cluster"
+	"hive/node/internal/httpjson"
+	"hive/node/nodedir"
 )
 
 // A node that the cluster has removed, or was recovered without, must not serve its old state. After a rotation it can
 // use neither gossip nor mutual TLS. So every member publishes a signed roster, and every node reads the rosters of
 // its peers before it starts and while it lacks contact with them (search.go).
 
-// fileRoster has the savedRoster. It is a file because after a power failure the state needs a leader to be readable.
-const fileRoster = "roster.json"
-
-// savedRoster is the newest roster of this node's own state that lists the node.
-type savedRoster struct {
-	cluster.Roster
-	Signed *cluster.SignedRoster `json:"signed"` // nil until the node has seen itself in its state
-	// Sum is the checksum of Roster. With a damaged key hash, a member would take itself for replaced and stop for good.
-	Sum uint32 `json:"crc32"`
-}
-
-func (r savedRoster) checksum() uint32 {
-	return crc32.ChecksumIEEE(fmt.Appendln(nil, r.Cluster, r.Era, r.Epoch, r.Members)) // fmt sorts maps
-}
-
-func (d Dir) writeRoster(r savedRoster) error {
-	r.Sum = r.checksum()
-	return d.writeJSON(fileRoster, r)
-}
-
 // standing is what a node knows about its own membership.
 type standing struct {
-	roster  atomic.Pointer[savedRoster]
+	roster  atomic.Pointer[nodedir.SavedRoster]
 	evicted atomic.Bool
-}
-
-// loadRoster returns the saved roster. The file is derived: if it is missing or damaged, the settings tell at which
-// epoch the node was a member.
-func (d Dir) loadRoster(cfg Config) *savedRoster {
-	var saved savedRoster
-	err := d.readJSON(fileRoster, &saved)
-	if err == nil && saved.Sum == saved.checksum() && saved.Cluster == cfg.ClusterID {
-		return &saved
-	}
-	known := cluster.Roster{Cluster: cfg.ClusterID, Era: cfg.Era}
-	if b, err := d.bundle(cfg); err == nil {
-		known.Epoch = b.Epoch
-	}
-	return &savedRoster{Roster: known}
-}
-
-// bundle reads and verifies cluster.json.
-func (d Dir) bundle(cfg Config) (cluster.Bundle, error) {
-	raw, err := os.ReadFile(d.path(fileBundle))
-	if err != nil {
-		return cluster.Bundle{}, err
-	}
-	b, err := cluster.VerifyBundle(raw, cfg.SigningKey)
-	if err != nil && cfg.OtherSigningKey != nil {
-		return cluster.VerifyBundle(raw, cfg.OtherSigningKey)
-	}
-	return b, err
 }
 
 // keepRoster signs and saves the roster whenever the members or the signing key change.
@@ -92,7 +44,7 @@ func (n *Node) keepRoster(ctx context.Context) error {
 }
 
 func (n *Node) saveRoster() error {
-	known, next := n.standing.roster.Load(), savedRoster{}
+	known, next := n.standing.roster.Load(), nodedir.SavedRoster{}
 	err := n.control.View(func(v *fsm.View) error {
 		next.Roster = cluster.RosterOf(v)
 		if next.Compare(known.Roster) < 0 || !next.Lists(n.cfg.Node, known.Members[n.cfg.Node]) {
@@ -112,7 +64,7 @@ func (n *Node) saveRoster() error {
 		return nil
 	}
 	n.standing.roster.Store(&next)
-	return n.dir.writeRoster(next)
+	return n.dir.WriteRoster(next)
 }
 
 func (n *Node) serveRoster(w http.ResponseWriter, _ *http.Request) {
@@ -121,7 +73,7 @@ func (n *Node) serveRoster(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "this node has not caught up with its cluster yet", http.StatusServiceUnavailable)
 		return
 	}
-	n.sendJSON(w, signed)
+	httpjson.Write(w, n.log, signed)
 }
 
 // rosterTimeout limits the wait for a node that accepts connections but does not answer.
@@ -163,31 +115,11 @@ func (n *Node) evict(era int64) {
 		return
 	}
 	defer n.stop()
-	why, err := n.dir.supersede(era)
+	why, err := n.dir.Supersede(era)
 	n.log.Error("stopping this node and its guests", "reason", why)
 	if err != nil {
 		n.log.Error("cannot record that this node is no member: do not start it again", "err", err)
 	}
-}
-
-// supersede records in node.json that the node must not start again, and returns the reason.
-func (d Dir) supersede(era int64) (why string, err error) {
-	why = "this node was removed from the cluster"
-	err = d.alone(func() error {
-		cfg, err := d.LoadConfig()
-		if err != nil {
-			return err
-		}
-		if era > cfg.Era {
-			why = "the cluster has lost its quorum and was recovered without this node at " +
-				time.Unix(era, 0).UTC().Format(time.RFC3339)
-		}
-		why += fmt.Sprintf(": run `hive join` with a new token on this directory (%s). "+
-			"It keeps the objects that were here", d)
-		cfg.Superseded = why
-		return d.writeJSON(fileNode, cfg)
-	})
-	return why, err
 }
 
 // ErrEvicted is Run's answer for a node that is no longer a member when it starts.

@@ -14,6 +14,7 @@ import (
 	"hive/fsm"
 	"hive/node"
 	"hive/node/admin"
+	"hive/node/nodedir"
 	"hive/node/testcluster"
 	"hive/vm/qemu"
 )
@@ -132,7 +133,7 @@ func TestARemovedNodeStopsAndCanJoinAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	again.Token = other.Token
-	if _, err := node.Join(t.Context(), again); !errors.Is(err, node.ErrUsed) {
+	if _, err := node.Join(t.Context(), again); !errors.Is(err, nodedir.ErrUsed) {
 		t.Fatalf("a join with the token of another cluster: %v", err)
 	}
 

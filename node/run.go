@@ -21,6 +21,7 @@ import (
 	"hive/internal/trace"
 	"hive/node/cluster"
 	"hive/node/console"
+	"hive/node/nodedir"
 	"hive/node/operator"
 	"hive/node/peer"
 	"hive/s3"
@@ -61,13 +62,13 @@ type Options struct {
 func Run(ctx context.Context, opts Options) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	n := &Node{dir: Dir(opts.Dir), opts: opts, log: opts.Log, stop: stop, began: time.Now(), disks: disks{leave: make(chan struct{}, 1)}}
+	n := &Node{dir: nodedir.Dir(opts.Dir), opts: opts, log: opts.Log, stop: stop, began: time.Now(), disks: disks{leave: make(chan struct{}, 1)}}
 	n.workers = supervise.New(n.log)
 	ctx = n.workers.Context(ctx)
 	if err := n.open(ctx); err != nil {
 		return errors.Join(err, n.close())
 	}
-	n.log.Info("node", "id", n.cfg.Node, "cluster", n.cfg.ClusterID, "version", Version, "dir", opts.Dir)
+	n.log.Info("node", "id", n.cfg.Node, "cluster", n.cfg.ClusterID, "version", cluster.Version, "dir", opts.Dir)
 	err := runStages(ctx, n.log, []stage{
 		// Everything else communicates through the port, so it ends last.
 		{"cluster port", func(ctx context.Context) error { return n.port.Run(ctx, n.traces.Handler(n.peerHandler())) }},
@@ -104,7 +105,7 @@ func (n *Node) open(ctx context.Context) error {
 		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Keys: n.keys, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log, ReadPolicy: access.ReadKeyPolicy,
 		MayPutPolicy: n.mayPutKeyPolicy,
 	})
-	n.traces = trace.NewRecorder(string(n.cfg.Node), Version, n.log)
+	n.traces = trace.NewRecorder(string(n.cfg.Node), cluster.Version, n.log)
 	n.tuning.Store(&cluster.Tuning{})
 	n.tuned = make(chan struct{})
 	n.saver = newLogSaver(n)
@@ -134,7 +135,7 @@ func (n *Node) close() error {
 
 // Node is a running node. Its fields are in the order in which they are opened.
 type Node struct {
-	dir  Dir
+	dir  nodedir.Dir
 	opts Options
 	log  *slog.Logger
 	stop context.CancelFunc // ends the node as a signal would
@@ -149,7 +150,7 @@ type Node struct {
 	// The directory.
 	unlock   func() error
 	clock    *clock.Clock
-	cfg      Config
+	cfg      nodedir.Config
 	box      *seal.Box
 	ca       atomic.Pointer[[]byte] // see trusted
 	identity *peer.Identity

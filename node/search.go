@@ -6,16 +6,16 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"hive/gossip/discover"
 	"hive/internal/tick"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 )
 
-// Limits of the search for peers, which runs while a member is missing or there is no leader.
+// nodedir.Limits of the search for peers, which runs while a member is missing or there is no leader.
 const (
 	searchEvery  = 2 * time.Second
 	searchAtOnce = 16 // addresses from each source in one round
@@ -34,10 +34,10 @@ type peerSearch struct {
 // checkStanding refuses to start a node that a reachable peer proves to be no member. It runs before any port is open.
 // A node that reaches nobody starts, because a whole cluster must be able to start in any order.
 func (n *Node) checkStanding(ctx context.Context) error {
-	n.standing.roster.Store(n.dir.loadRoster(n.cfg))
-	bundle, unknown := n.dir.bundle(n.cfg) // readBundle reports the error
+	n.standing.roster.Store(n.dir.LoadRoster(n.cfg))
+	bundle, unknown := n.dir.Bundle(n.cfg) // readBundle reports the error
 	n.search.members.Store(&bundle.Members)
-	addrs := withPort(slices.Concat(n.opts.Peers, n.cfg.Peers), ClusterPort)
+	addrs := nodedir.WithPort(slices.Concat(n.opts.Peers, n.cfg.Peers), cluster.Port)
 	for _, m := range bundle.Members {
 		if m.NodeID != n.cfg.Node {
 			addrs = append(addrs, m.Addr)
@@ -103,8 +103,8 @@ func (n *Node) contact(ctx context.Context, missing []cluster.BundleMember, foun
 		addr, _ := n.gossip.ClusterAddr(f.Node)
 		return n.alive(f.Node) && addr == f.Addr
 	})
-	addrs := withPort(slices.Concat(n.opts.Peers, cfg.Peers, addressesOf(found)), ClusterPort)
-	seeds := withPort(addrs, GossipPort)
+	addrs := nodedir.WithPort(slices.Concat(n.opts.Peers, cfg.Peers, addressesOf(found)), cluster.Port)
+	seeds := nodedir.WithPort(addrs, cluster.GossipPort)
 	for _, m := range sample(missing) {
 		if addr, ok := n.gossip.ClusterAddr(m.NodeID); ok {
 			m.Addr = addr
@@ -128,52 +128,22 @@ func (n *Node) multicast(ctx context.Context) []discover.Found {
 	if err != nil {
 		n.log.Debug("cannot search by multicast", "err", err)
 	}
-	own := net.JoinHostPort(n.cfg.Advertise, ClusterPort)
+	own := net.JoinHostPort(n.cfg.Advertise, cluster.Port)
 	return slices.DeleteFunc(found, func(f discover.Found) bool { return f.Cluster != n.cfg.ClusterID || f.Addr == own })
 }
 
 // addressesOf returns the cluster ports of some of the nodes.
 func addressesOf(found []discover.Found) (addrs []string) {
 	for _, f := range sample(found) {
-		if checkPeers([]string{f.Addr}) == nil {
+		if nodedir.CheckPeers([]string{f.Addr}) == nil {
 			addrs = append(addrs, f.Addr)
 		}
 	}
-	return withPort(addrs, ClusterPort)
+	return nodedir.WithPort(addrs, cluster.Port)
 }
 
 // sample shuffles all and returns at most searchAtOnce of them.
 func sample[T any](all []T) []T {
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all[:min(len(all), searchAtOnce)]
-}
-
-// withPort returns hosts, which may have a port already, with the given port.
-func withPort(hosts []string, port string) (addrs []string) {
-	for _, h := range hosts {
-		host, _ := splitPeer(h)
-		addrs = append(addrs, net.JoinHostPort(host, port))
-	}
-	return addrs
-}
-
-func splitPeer(peer string) (host, port string) {
-	host, port, err := net.SplitHostPort(peer)
-	if err != nil {
-		return strings.Trim(peer, "[]"), ClusterPort
-	}
-	return host, port
-}
-
-// checkPeers refuses what is not the host name or IP address of a node.
-func checkPeers(peers []string) error {
-	const nameChars = "abcdefghijklmnopqrstuvwxyz0123456789-_."
-	for _, peer := range peers {
-		host, port := splitPeer(peer)
-		name := host != "" && strings.Trim(strings.ToLower(host), nameChars) == ""
-		if !name && net.ParseIP(host) == nil || port != ClusterPort && port != GossipPort {
-			return fmt.Errorf("%w: peer %q: expected the host name or IP address of another node", cluster.ErrBadInput, peer)
-		}
-	}
-	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"hive/fsm"
 	"hive/internal/vfs"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 	"hive/s3"
 	"hive/shard"
 )
@@ -50,7 +51,7 @@ func (n *Node) runServices(ctx context.Context) error {
 		return err
 	}
 	// The cluster has formed, so from now on init refuses this directory.
-	if err := os.Remove(n.dir.path(fileGenesis)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(n.dir.Path(nodedir.FileGenesis)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	// The AWS ports are opened first, so that a port in use is reported at once.
@@ -241,7 +242,7 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	}
 	var service *s3.Service
 	store, err := shard.Open(ctx, shard.Config{
-		Node: n.cfg.Node, FS: vfs.Metered(vfs.OS{}, &n.meters.objects), Dir: n.dir.path(shardDir), Disks: n.diskSpecs(), Control: n.control, Index: groups,
+		Node: n.cfg.Node, FS: vfs.Metered(vfs.OS{}, &n.meters.objects), Dir: n.dir.Path(nodedir.ShardDir), Disks: n.cfg.DiskSpecs(n.dir), Control: n.control, Index: groups,
 		Peers: shard.NewHTTPPeers(n.port.Client()), Alive: n.keepsShards, Upgraded: n.knownUpgraded, Now: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
 		Live: n.live(func(ctx context.Context, yield func(fsm.BlobRef) bool) error { return service.Live(ctx, yield) }),
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/node/cluster"
 	"hive/shard"
 )
 
@@ -78,7 +79,7 @@ func allPresent(ctx context.Context, store *shard.Store) (bool, error) {
 
 // recordFilled records that the cluster lacks no content.
 func (n *Node) recordFilled(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	for {
 		var cmd fsm.Command

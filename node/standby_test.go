@@ -12,7 +12,7 @@ import (
 
 	"hive/fsm"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 	"hive/node/diagnosis"
 	"hive/node/testcluster"
 )
@@ -63,7 +63,7 @@ func TestARestoredClusterLeavesItsOriginalAloneUntilItIsPromoted(t *testing.T) {
 	testcluster.Eventually(t, "a backup", func() error { return backUp(t, original, nil) })
 	failsWith(t, original.Admin.Do(t.Context(), "POST", "/v1/backup/promote", nil, nil), "nothing to promote")
 
-	b := openBackup(t, dir, backup.Latest, key)
+	b := openBackup(t, dir, archive.Latest, key)
 	c, restored := testcluster.Restore(t, 1, b)
 	drill := c.Nodes[0]
 	if err := drill.Admin.Do(t.Context(), "POST", "/v1/scrub", nil, nil); err != nil { // counts the blob as lost
@@ -90,7 +90,7 @@ func TestARestoredClusterLeavesItsOriginalAloneUntilItIsPromoted(t *testing.T) {
 	failsWith(t, backUp(t, drill, &admin.BackupPlace{Directory: dir}), "belongs to another cluster")
 	failsWith(t, scheduleIn(t, drill, dir), "belongs to another cluster")
 	failsWith(t, drill.Admin.Do(t.Context(), "POST", "/v1/backup/log", nil, nil), "suspended")
-	files, err := backup.Directory(dir).List(t.Context(), "")
+	files, err := archive.Directory(dir).List(t.Context(), "")
 	if err != nil || strings.Contains(fmt.Sprint(files), string(restored.ClusterID)) {
 		t.Errorf("the drill has written to the original's place: %v, %v", files, err)
 	}
@@ -102,7 +102,7 @@ func TestARestoredClusterLeavesItsOriginalAloneUntilItIsPromoted(t *testing.T) {
 	}
 	testcluster.Eventually(t, "a backup", func() error { return backUp(t, drill, nil) })
 	testcluster.Eventually(t, "a replica", func() error { _, err := far.text("far", "new"); return err })
-	if b := openBackup(t, dir, backup.Latest, key); b.Cluster != restored.ClusterID {
+	if b := openBackup(t, dir, archive.Latest, key); b.Cluster != restored.ClusterID {
 		t.Errorf("the default backup is %s", b.Name)
 	}
 	awaitProblem(t, drill, "promote", false)

@@ -11,23 +11,24 @@ import (
 	"hive/ebs"
 	"hive/fsm"
 	"hive/node/admin"
+	"hive/node/internal/httpjson"
 	"hive/s3"
 	"hive/shard"
 )
 
 // serveUnreadable lists the objects, volumes and snapshots whose data cannot be read, one a line.
 func (n *Node) serveUnreadable(w http.ResponseWriter, r *http.Request) {
-	store, err := started(r.Context(), &n.blobs.store)
+	store, err := n.blobs.store.Wait(r.Context())
 	var objects *s3.Service
 	var volumes *ebs.Manager
 	if err == nil {
-		objects, err = started(r.Context(), &n.blobs.objects)
+		objects, err = n.blobs.objects.Wait(r.Context())
 	}
 	if err == nil {
-		volumes, err = started(r.Context(), &n.guests.volumes)
+		volumes, err = n.guests.volumes.Wait(r.Context())
 	}
 	if err != nil {
-		n.refuse(w, http.StatusConflict, err)
+		httpjson.Error(w, n.log, http.StatusConflict, err)
 		return
 	}
 	out, flush := json.NewEncoder(w), http.NewResponseController(w)

@@ -90,7 +90,7 @@ func (n *Node) planLogs(ctx context.Context) (care ebs.LogCare, err error) {
 	if err := n.control.View(look); err != nil {
 		return care, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposePatience)
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	for _, plan := range plans {
 		if err := n.control.Propose(ctx, plan); err != nil && !errors.Is(err, fsm.ErrConflict) && !errors.Is(err, fsm.ErrNotFound) {

@@ -16,7 +16,7 @@ import (
 
 // openVolumes creates the manager of this node's volumes.
 func (n *Node) openVolumes(store *shard.Store) (*ebs.Manager, error) {
-	if err := os.MkdirAll(n.cfg.runDir(n.dir), 0o700); err != nil {
+	if err := os.MkdirAll(n.cfg.RunDir(n.dir), 0o700); err != nil {
 		return nil, err
 	}
 	var index []ebs.IndexGroup
@@ -28,7 +28,7 @@ func (n *Node) openVolumes(store *shard.Store) (*ebs.Manager, error) {
 		user = nil
 	}
 	m, err := ebs.New(ebs.Config{
-		Node: n.cfg.Node, Dir: n.dir.path("ebs"), RunDir: n.cfg.runDir(n.dir), FS: vfs.Metered(vfs.OS{}, &n.meters.volumes), Control: n.control, Index: index,
+		Node: n.cfg.Node, Dir: n.dir.Path("ebs"), RunDir: n.cfg.RunDir(n.dir), FS: vfs.Metered(vfs.OS{}, &n.meters.volumes), Control: n.control, Index: index,
 		Blobs: chunks{store}, Client: n.port.Client(), Dial: n.port.Dial, Alive: n.alive, Held: n.lease.held, Leader: n.control.IsLeader,
 		User: user, Keys: n.keys, Clock: n.clock.Now, Log: n.log,
 	})
@@ -72,7 +72,7 @@ func (n *Node) live(objects func(context.Context, func(fsm.BlobRef) bool) error)
 		if err != nil || !more {
 			return err
 		}
-		volumes, err := started(ctx, &n.guests.volumes)
+		volumes, err := n.guests.volumes.Wait(ctx)
 		if err != nil {
 			return err // the blobs are not known to be garbage, so an error must prevent their deletion
 		}

@@ -19,7 +19,7 @@ type watching struct {
 
 func (n *Node) newWatching() watching {
 	store := points.New(points.Config{
-		Node: n.cfg.Node, Dir: n.dir.path(pointsDir), Client: n.port.Client(), Members: n.allMembers, Alive: n.alive, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Log: n.log,
+		Node: n.cfg.Node, Dir: n.dir.Path(pointsDir), Client: n.port.Client(), Members: n.allMembers, Alive: n.alive, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Log: n.log,
 	})
 	return watching{store, cloudwatch.New(cloudwatch.Config{
 		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader, Changed: n.control.Changed, Points: store, Actions: alarmActions{n}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,

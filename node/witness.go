@@ -12,6 +12,7 @@ import (
 
 	"hive/fsm"
 	"hive/node/cluster"
+	"hive/node/internal/httpjson"
 	"hive/node/lease"
 	"hive/node/peer"
 )
@@ -67,7 +68,7 @@ func (w *witness) answer(out http.ResponseWriter, read func(*fsm.View) any) {
 		http.Error(out, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	w.n.sendJSON(out, answer)
+	httpjson.Write(out, w.n.log, answer)
 }
 
 // Heard implements ec2.Witnesses.
@@ -80,7 +81,7 @@ func (w *witness) Heard(node fsm.NodeID) bool {
 
 // Applied implements ec2.Witnesses.
 func (w *witness) Applied(ctx context.Context, witness, node fsm.NodeID) (rev uint64, err error) {
-	err = w.n.getJSON(ctx, "https://"+string(witness)+"/leases/"+string(node), &rev)
+	err = httpjson.Get(ctx, w.n.port.Client(), "https://"+string(witness)+"/leases/"+string(node), &rev)
 	return rev, err
 }
 

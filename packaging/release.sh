@@ -9,7 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 out=${1:?usage: release.sh DIR}
 read -ra archs <<<"${ARCHS:-amd64 arm64}"
 read -ra kinds <<<"${KINDS:-tar deb rpm sbom source}"
-version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' node/node.go)
+version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' node/cluster/node.go)
 # All dates are the commit's, so that they do not depend on the day of the build.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
 export SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC

@@ -9,7 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hive/node"
+	"hive/node/cluster"
+	"hive/node/nodedir"
 )
 
 // awsEnv has the settings that an AWS client needs for a node.
@@ -51,7 +52,7 @@ func shellQuote(s string) string {
 
 // holdsNode returns an error if the directory was not made by init or join.
 func holdsNode(dir string) error {
-	_, err := node.Dir(dir).LoadConfig()
+	_, err := nodedir.Dir(dir).LoadConfig()
 	if errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("%s contains no node (no node.json): create one with `hive init` or `hive join`, "+
 			"or specify another directory with --hive-dir", dir)
@@ -78,9 +79,9 @@ func nodeEndpoint(dir string) (awsEnv, error) {
 	if err := holdsNode(dir); err != nil {
 		return awsEnv{}, err
 	}
-	cfg, err := node.Dir(dir).LoadConfig()
+	cfg, err := nodedir.Dir(dir).LoadConfig()
 	return awsEnv{
-		endpoint: "http://" + net.JoinHostPort(cfg.Advertise, node.APIPort),
+		endpoint: "http://" + net.JoinHostPort(cfg.Advertise, cluster.APIPort),
 		region:   cfg.Region,
 		ca:       filepath.Join(dir, "ca.pem"),
 	}, err

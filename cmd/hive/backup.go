@@ -10,7 +10,7 @@ import (
 
 	"hive/internal/words"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 )
 
 func backupCommand() *cli.Command {
@@ -131,11 +131,11 @@ func backupListCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			all, err := backup.List(c.Context, store)
+			all, err := archive.List(c.Context, store)
 			if err != nil {
 				return err
 			}
-			ranges, err := backup.Ranges(c.Context, store, all)
+			ranges, err := archive.Ranges(c.Context, store, all)
 			if err != nil {
 				return err
 			}
@@ -152,7 +152,7 @@ func backupListCommand() *cli.Command {
 					}
 					row(w, b.Name, b.Created.Local().Format(time.DateTime), words.Size(b.Size), orDash(b.Version), note)
 				}
-				for _, r := range backup.Join(ranges) {
+				for _, r := range archive.Join(ranges) {
 					if from := r.From.Truncate(time.Second).Add(time.Second); !from.After(r.To) { // whole seconds, as --to takes them
 						fmt.Fprintf(w, "`hive backup restore --to TIME` can restore %s to any point from %s to %s.\n",
 							r.Cluster, from.Local().Format(time.DateTime), r.To.Local().Format(time.DateTime))
@@ -163,7 +163,7 @@ func backupListCommand() *cli.Command {
 	}
 }
 
-func listOne(b backup.Found, ranges []backup.Range) listedBackup {
+func listOne(b archive.Found, ranges []archive.Range) listedBackup {
 	out := listedBackup{Backup: admin.Backup{Name: b.Name, Created: b.Time()}}
 	for _, f := range b.Files {
 		out.Size += f.Size
@@ -193,12 +193,12 @@ func keyFlag(to *string) cli.Flag {
 
 func nameOrLatest(c *cli.Context) string {
 	if c.NArg() == 0 {
-		return backup.Latest
+		return archive.Latest
 	}
 	return c.Args().First()
 }
 
-func contentText(c backup.Content) string {
+func contentText(c archive.Content) string {
 	return strings.Join([]string{
 		words.Plural(c.Accounts, "account"), words.Plural(c.Buckets, "bucket"), words.Plural(c.Objects, "object"), words.Plural(c.Volumes, "volume"), words.Plural(c.Instances, "instance"),
 	}, ", ")

@@ -15,7 +15,7 @@ import (
 	"hive/fsm"
 	"hive/internal/words"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 )
 
 // filled is the answer of `hive backup fill`.
@@ -45,7 +45,7 @@ Examples:
 			if keyFile == "" {
 				return usagef("--key is required: specify the file with the private key from `hive backup key`")
 			}
-			key, err := backup.LoadKey(keyFile)
+			key, err := archive.LoadKey(keyFile)
 			if err != nil {
 				return err
 			}
@@ -53,7 +53,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			b, err := backup.Open(c.Context, store, nameOrLatest(c), key)
+			b, err := archive.Open(c.Context, store, nameOrLatest(c), key)
 			if err != nil {
 				return err
 			}
@@ -67,7 +67,7 @@ Examples:
 
 const fillers = 8
 
-func fill(c *cli.Context, dir string, b *backup.Opened) error {
+func fill(c *cli.Context, dir string, b *archive.Opened) error {
 	d, err := daemonOf(dir)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func fill(c *cli.Context, dir string, b *backup.Opened) error {
 type filling struct {
 	c *cli.Context
 	d daemonClient
-	b *backup.Opened
+	b *archive.Opened
 
 	mu      sync.Mutex // guards the fields below
 	sum     filled

@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 )
 
 func backupKeyCommand() *cli.Command {
@@ -31,7 +31,7 @@ Examples:
 			}
 			secret := ""
 			if recipient == "" {
-				key, err := backup.NewKey()
+				key, err := archive.NewKey()
 				if err != nil {
 					return err
 				}

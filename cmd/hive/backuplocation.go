@@ -18,7 +18,7 @@ import (
 	"hive/fsm"
 	"hive/internal/textfile"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 )
 
 // placeFlags say where backups are.
@@ -81,7 +81,7 @@ func (p *placeFlags) place() (*admin.BackupPlace, error) {
 }
 
 // store opens the named place. Without one, it is that of the schedule, which the node's daemon reads.
-func (p *placeFlags) store() (backup.Store, error) {
+func (p *placeFlags) store() (archive.Store, error) {
 	at, err := p.place()
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (p *placeFlags) store() (backup.Store, error) {
 	if prefix != "" {
 		prefix += "/"
 	}
-	return backup.At(fsm.BackupPlace{
+	return archive.At(fsm.BackupPlace{
 		Directory: at.Directory, Endpoint: strings.TrimSuffix(at.Endpoint, "/"), Bucket: at.Bucket, Prefix: prefix, Region: at.Region,
 		AccessKey: at.AccessKey, CA: at.CA,
 	}, at.SecretKey)
@@ -112,7 +112,7 @@ func (d daemonStore) Get(ctx context.Context, name string) (io.ReadCloser, error
 	return body, d.explain(err)
 }
 
-func (d daemonStore) List(ctx context.Context, prefix string) (out []backup.File, err error) {
+func (d daemonStore) List(ctx context.Context, prefix string) (out []archive.File, err error) {
 	body, err := d.Fetch(ctx, backupFilesPath+"?prefix="+url.QueryEscape(prefix))
 	if err != nil {
 		return nil, d.explain(err)

@@ -9,7 +9,7 @@ import (
 
 	"hive/internal/words"
 	"hive/node"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 )
 
 type restoreOptions struct {
@@ -71,7 +71,7 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 	if o.keyFile == "" {
 		return usagef("--key is required: specify the file with the private key from `hive backup key`")
 	}
-	key, err := backup.LoadKey(o.keyFile)
+	key, err := archive.LoadKey(o.keyFile)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 		if to, err = parseMoment(o.to); err != nil {
 			return err
 		}
-		m, err := backup.ChooseAt(c.Context, store, name, to)
+		m, err := archive.ChooseAt(c.Context, store, name, to)
 		if err != nil {
 			return err
 		}
@@ -89,9 +89,9 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 	if err := o.place.fill(); err != nil {
 		return err
 	}
-	b, err := backup.Open(c.Context, store, name, key)
-	if err == nil && nameOrLatest(c) == backup.Latest {
-		err = backup.CheckDefault(c.Context, store, &b.Manifest)
+	b, err := archive.Open(c.Context, store, name, key)
+	if err == nil && nameOrLatest(c) == archive.Latest {
+		err = archive.CheckDefault(c.Context, store, &b.Manifest)
 	}
 	if err != nil {
 		return err

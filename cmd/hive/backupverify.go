@@ -8,17 +8,17 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/words"
-	"hive/node/backup"
+	"hive/node/backup/archive"
 )
 
 // verified is the answer of `hive backup verify`.
 type verified struct {
-	Name    string          `json:"name"`
-	Size    int64           `json:"size"`
-	Opened  bool            `json:"opened"` // the key was given, and every state was restored
-	Content *backup.Content `json:"content,omitempty"`
-	Data    *backup.Checked `json:"data,omitempty"`
-	Log     time.Time       `json:"restorable_to,omitzero"` // with the log behind it
+	Name    string           `json:"name"`
+	Size    int64            `json:"size"`
+	Opened  bool             `json:"opened"` // the key was given, and every state was restored
+	Content *archive.Content `json:"content,omitempty"`
+	Data    *archive.Checked `json:"data,omitempty"`
+	Log     time.Time        `json:"restorable_to,omitzero"` // with the log behind it
 }
 
 func backupVerifyCommand() *cli.Command {
@@ -95,22 +95,22 @@ type verification struct {
 	data          bool
 }
 
-func verify(c *cli.Context, from backup.Store, in verification, step func(format string, args ...any)) (v verified, err error) {
-	did := func(p backup.Part) { step("%s is intact", p.File) }
-	var m *backup.Manifest
-	var key *backup.Key
+func verify(c *cli.Context, from archive.Store, in verification, step func(format string, args ...any)) (v verified, err error) {
+	did := func(p archive.Part) { step("%s is intact", p.File) }
+	var m *archive.Manifest
+	var key *archive.Key
 	if in.keyFile == "" {
-		if m, err = backup.Choose(c.Context, from, in.name); err != nil {
+		if m, err = archive.Choose(c.Context, from, in.name); err != nil {
 			return v, err
 		}
 		v = verified{Name: m.Name, Size: m.Size()}
-		err = backup.Check(c.Context, from, m, did)
+		err = archive.Check(c.Context, from, m, did)
 	} else {
-		k, err := backup.LoadKey(in.keyFile)
+		k, err := archive.LoadKey(in.keyFile)
 		if err != nil {
 			return v, err
 		}
-		b, err := backup.Open(c.Context, from, in.name, k)
+		b, err := archive.Open(c.Context, from, in.name, k)
 		if err != nil {
 			return v, err
 		}
@@ -121,19 +121,19 @@ func verify(c *cli.Context, from backup.Store, in verification, step func(format
 		}
 	}
 	if err == nil {
-		v.Log, _, err = backup.CheckLog(c.Context, from, m, key, func(name string) { step("%s is intact", name) })
+		v.Log, _, err = archive.CheckLog(c.Context, from, m, key, func(name string) { step("%s is intact", name) })
 	}
 	return v, err
 }
 
-func restoreAll(c *cli.Context, b *backup.Opened, v *verified, data bool, step func(format string, args ...any)) error {
-	did := func(p backup.Part) { step("%s is intact", p.File) }
+func restoreAll(c *cli.Context, b *archive.Opened, v *verified, data bool, step func(format string, args ...any)) error {
+	did := func(p archive.Part) { step("%s is intact", p.File) }
 	if !data {
 		content, err := b.Verify(c.Context, did)
 		v.Content = &content
 		return err
 	}
-	content, checked, err := b.VerifyData(c.Context, did, func(k backup.Checked) {
+	content, checked, err := b.VerifyData(c.Context, did, func(k archive.Checked) {
 		step("%d blobs read (%s), %d corrupt or missing", k.Blobs, words.Size(k.Bytes), k.BadAll)
 	})
 	v.Content, v.Data = &content, &checked

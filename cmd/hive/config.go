@@ -12,16 +12,16 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/fsm"
-	"hive/node"
 	"hive/node/admin"
 	"hive/node/cluster"
+	"hive/node/nodedir"
 )
 
 // choice is a setting of one node that its operator may change. It has the name of the flag of init and join.
 type choice struct {
 	name string
-	get  func(node.Config) string
-	set  func(*node.Config, string) error
+	get  func(nodedir.Config) string
+	set  func(*nodedir.Config, string) error
 }
 
 func choices() []choice {
@@ -29,40 +29,40 @@ func choices() []choice {
 		return func(s string) error { return parseNumber(s, func(n int64) { *to = int(n) }) }
 	}
 	return []choice{
-		{"bind", func(c node.Config) string { return c.Bind }, func(c *node.Config, s string) error {
+		{"bind", func(c nodedir.Config) string { return c.Bind }, func(c *nodedir.Config, s string) error {
 			c.Bind, c.Advertise = s, "" // the others have to reach the new address
 			return nil
 		}},
-		{"advertise", func(c node.Config) string { return c.Advertise }, func(c *node.Config, s string) error { c.Advertise = s; return nil }},
-		{"peers", func(c node.Config) string { return strings.Join(c.Peers, ",") }, func(c *node.Config, s string) error {
+		{"advertise", func(c nodedir.Config) string { return c.Advertise }, func(c *nodedir.Config, s string) error { c.Advertise = s; return nil }},
+		{"peers", func(c nodedir.Config) string { return strings.Join(c.Peers, ",") }, func(c *nodedir.Config, s string) error {
 			if c.Peers = nil; s != "" {
 				c.Peers = strings.Split(s, ",")
 			}
 			return nil
 		}},
-		{"cap", func(c node.Config) string { return strings.Join(c.Caps, ",") }, func(c *node.Config, s string) error {
+		{"cap", func(c nodedir.Config) string { return strings.Join(c.Caps, ",") }, func(c *nodedir.Config, s string) error {
 			if c.Caps = nil; s != "" {
 				c.Caps = strings.Split(s, ",")
 			}
 			return nil
 		}},
-		{"vcpus", func(c node.Config) string { return shownNumber(int64(c.VCPUs)) }, func(c *node.Config, s string) error { return number(&c.VCPUs)(s) }},
-		{"memory", func(c node.Config) string { return shownNumber(c.MemoryMiB) }, func(c *node.Config, s string) error {
+		{"vcpus", func(c nodedir.Config) string { return shownNumber(int64(c.VCPUs)) }, func(c *nodedir.Config, s string) error { return number(&c.VCPUs)(s) }},
+		{"memory", func(c nodedir.Config) string { return shownNumber(c.MemoryMiB) }, func(c *nodedir.Config, s string) error {
 			return parseNumber(s, func(n int64) { c.MemoryMiB = n })
 		}},
-		{"emulate", func(c node.Config) string { return strings.Join(c.Emulate, ",") }, func(c *node.Config, s string) error {
+		{"emulate", func(c nodedir.Config) string { return strings.Join(c.Emulate, ",") }, func(c *nodedir.Config, s string) error {
 			if c.Emulate = []string{}; s != "" {
 				c.Emulate = strings.Split(s, ",")
 			}
 			return nil
 		}},
-		{"gpus", func(c node.Config) string { return c.GPUs.String() }, func(c *node.Config, s string) (err error) {
-			c.GPUs, err = node.ParseGPUs(s)
+		{"gpus", func(c nodedir.Config) string { return c.GPUs.String() }, func(c *nodedir.Config, s string) (err error) {
+			c.GPUs, err = nodedir.ParseGPUs(s)
 			return err
 		}},
-		{"vxlan-port", func(c node.Config) string { return shownNumber(int64(c.VXLANPort)) }, func(c *node.Config, s string) error { return number(&c.VXLANPort)(s) }},
-		{"log-level", func(c node.Config) string { return c.Log.Level }, func(c *node.Config, s string) error { c.Log.Level = s; return nil }},
-		{"log-format", func(c node.Config) string { return c.Log.Format }, func(c *node.Config, s string) error { c.Log.Format = s; return nil }},
+		{"vxlan-port", func(c nodedir.Config) string { return shownNumber(int64(c.VXLANPort)) }, func(c *nodedir.Config, s string) error { return number(&c.VXLANPort)(s) }},
+		{"log-level", func(c nodedir.Config) string { return c.Log.Level }, func(c *nodedir.Config, s string) error { c.Log.Level = s; return nil }},
+		{"log-format", func(c nodedir.Config) string { return c.Log.Format }, func(c *nodedir.Config, s string) error { c.Log.Format = s; return nil }},
 	}
 }
 
@@ -135,7 +135,7 @@ type configAnswer struct {
 }
 
 func showConfig(c *cli.Context, dir string, changed bool) error {
-	cfg, err := node.Dir(dir).LoadConfig()
+	cfg, err := nodedir.Dir(dir).LoadConfig()
 	if err != nil {
 		return err
 	}
@@ -165,11 +165,11 @@ func showConfig(c *cli.Context, dir string, changed bool) error {
 }
 
 func changeConfig(c *cli.Context, dir string) error {
-	had, err := node.Dir(dir).LoadConfig()
+	had, err := nodedir.Dir(dir).LoadConfig()
 	if err != nil {
 		return err
 	}
-	_, err = node.Dir(dir).Configure(func(cfg *node.Config) error {
+	_, err = nodedir.Dir(dir).Configure(func(cfg *nodedir.Config) error {
 		if err := applyChoices(cfg, c.Args().Slice()); err != nil {
 			return err
 		}
@@ -185,7 +185,7 @@ func changeConfig(c *cli.Context, dir string) error {
 }
 
 // applyChoices sets what the words KEY=VALUE say. bind comes first, because it gives advertise its default again.
-func applyChoices(cfg *node.Config, words []string) error {
+func applyChoices(cfg *nodedir.Config, words []string) error {
 	values := map[string]string{}
 	for _, word := range words {
 		key, value, ok := strings.Cut(word, "=")
@@ -213,7 +213,7 @@ func applyChoices(cfg *node.Config, words []string) error {
 }
 
 // mayLose refuses to take a capability from a node that is needed for what it keeps or runs. Only the daemon knows that.
-func mayLose(c *cli.Context, dir string, had, now node.Config) error {
+func mayLose(c *cli.Context, dir string, had, now nodedir.Config) error {
 	caps, err := cluster.CheckCaps(now.Caps)
 	if err != nil {
 		return err

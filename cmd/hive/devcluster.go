@@ -14,8 +14,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/node"
 	"hive/node/admin"
+	"hive/node/cluster"
+	"hive/node/nodedir"
 )
 
 const (
@@ -113,7 +114,7 @@ func (cl *devCluster) all() []devNode {
 // members returns the nodes that were not removed from the cluster.
 func (cl *devCluster) members() []devNode {
 	return slices.DeleteFunc(cl.all(), func(n devNode) bool {
-		cfg, err := node.Dir(n.dir).LoadConfig()
+		cfg, err := nodedir.Dir(n.dir).LoadConfig()
 		return err == nil && cfg.Superseded != ""
 	})
 }
@@ -139,8 +140,8 @@ func (cl *devCluster) zone(n devNode) string {
 // limits divides the host's memory among the nodes. Each node may use all processors, which guests share: on a small
 // host an equal part would be two, and a single instance would fill a zone. The nodes share one network namespace, so
 // each has its own port for tunnels.
-func (cl *devCluster) limits(host node.Limits, n devNode) node.Limits {
-	return node.Limits{VCPUs: host.VCPUs, MemoryMiB: host.MemoryMiB / int64(cl.Nodes), VXLANPort: host.VXLANPort + n.number()}
+func (cl *devCluster) limits(host nodedir.Limits, n devNode) nodedir.Limits {
+	return nodedir.Limits{VCPUs: host.VCPUs, MemoryMiB: host.MemoryMiB / int64(cl.Nodes), VXLANPort: host.VXLANPort + n.number()}
 }
 
 func (n devNode) number() int {
@@ -150,7 +151,7 @@ func (n devNode) number() int {
 
 // made tells whether the node's directory is complete.
 func (n devNode) made() bool {
-	_, err := node.Dir(n.dir).LoadConfig()
+	_, err := nodedir.Dir(n.dir).LoadConfig()
 	return err == nil
 }
 
@@ -190,7 +191,7 @@ func (n devNode) namedEndpoint(ctx context.Context, otherwise string) (string, e
 	if err != nil || !slices.Contains(addrs, devAlso) {
 		return otherwise, nil
 	}
-	return "http://" + net.JoinHostPort(devHost, node.APIPort), nil
+	return "http://" + net.JoinHostPort(devHost, cluster.APIPort), nil
 }
 
 // pick returns the named node, or else the first running one.

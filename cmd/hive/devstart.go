@@ -20,6 +20,7 @@ import (
 	"hive/node/admin"
 	"hive/node/cluster"
 	"hive/node/diagnosis"
+	"hive/node/nodedir"
 )
 
 type devStartOptions struct {
@@ -151,7 +152,7 @@ type devStart struct {
 	opts  devStartOptions
 	bar   *progress
 
-	host   node.Limits
+	host   nodedir.Limits
 	noPool string // why instances get no public addresses
 }
 
@@ -159,7 +160,7 @@ func (s *devStart) run(ctx context.Context) error {
 	defer s.bar.close()
 	first := s.nodes[0]
 	var err error
-	if s.host, err = node.HostLimits(); err != nil {
+	if s.host, err = nodedir.HostLimits(); err != nil {
 		return err
 	}
 	s.bar.show(0, "initializing %s", first.name)
@@ -169,7 +170,7 @@ func (s *devStart) run(ctx context.Context) error {
 		Limits:    s.cl.limits(s.host, first),
 		AccountID: s.opts.account, AccessKey: s.opts.accessKey, SecretKey: s.opts.secretKey,
 	})
-	formed := errors.Is(err, node.ErrUsed) && first.made()
+	formed := errors.Is(err, nodedir.ErrUsed) && first.made()
 	if err != nil && !formed {
 		return errors.Join(err, s.cl.forget())
 	}
@@ -237,7 +238,7 @@ func (s *devStart) join(ctx context.Context, first *daemon, n devNode, token str
 	}
 	_, err := node.Join(ctx, node.JoinOptions{
 		Dir: n.dir, Name: n.name, Region: s.cl.Region, Zone: s.cl.zone(n),
-		Host: net.JoinHostPort(s.cl.node(1).ip, node.ClusterPort), Token: token,
+		Host: net.JoinHostPort(s.cl.node(1).ip, cluster.Port), Token: token,
 		Bind: n.ip, Advertise: n.ip, Limits: s.cl.limits(s.host, n), Progress: func(string) {},
 	})
 	if err != nil {

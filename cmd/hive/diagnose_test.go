@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"hive/node"
+	"hive/node/cluster"
 )
 
 func TestFlagsMayFollowArguments(t *testing.T) {
@@ -34,7 +34,7 @@ func TestFlagsMayFollowArguments(t *testing.T) {
 
 func TestAPortInUseNamesItsProcess(t *testing.T) {
 	const ip = "127.9.8.7"
-	l, err := net.Listen("tcp", net.JoinHostPort(ip, node.APIPort))
+	l, err := net.Listen("tcp", net.JoinHostPort(ip, cluster.APIPort))
 	if err != nil {
 		t.Fatal(err)
 	}

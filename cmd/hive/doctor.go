@@ -16,10 +16,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/words"
-	"hive/node"
 	"hive/node/admin"
 	"hive/node/cluster"
 	"hive/node/doctor"
+	"hive/node/nodedir"
 )
 
 func doctorCommand() *cli.Command {
@@ -51,7 +51,7 @@ Examples:
 // patient is the machine under examination, with its node if it has one.
 type patient struct {
 	dir    string
-	cfg    node.Config
+	cfg    nodedir.Config
 	made   bool // there is a node
 	daemon int  // its process
 }
@@ -63,7 +63,7 @@ func newPatient(dir, bind string) (p patient, err error) {
 	if err != nil {
 		return p, err
 	}
-	p.cfg, err = node.Dir(p.dir).LoadConfig()
+	p.cfg, err = nodedir.Dir(p.dir).LoadConfig()
 	switch {
 	case err == nil:
 		p.made = true
@@ -150,7 +150,7 @@ func (p patient) ports() []doctor.Finding {
 	}
 	held := map[string][]string{} // by the process that holds them
 	var out []doctor.Finding
-	for _, port := range []string{node.ClusterPort, node.GossipPort, node.APIPort, "9001", "9002", "4222", "6222"} {
+	for _, port := range []string{cluster.Port, cluster.GossipPort, cluster.APIPort, "9001", "9002", "4222", "6222"} {
 		l, err := net.Listen("tcp", net.JoinHostPort(p.cfg.Bind, port))
 		if err == nil {
 			err = l.Close()
@@ -215,8 +215,8 @@ func (p patient) askDaemon(c *cli.Context) (out []doctor.Finding) {
 			"This node is unavailable to the cluster.", "If it has just started, wait. Otherwise check its log and restart it.")
 		return out
 	}
-	if s.Version != node.Version {
-		add("version", "the daemon runs hive "+s.Version+", but this binary is "+node.Version,
+	if s.Version != cluster.Version {
+		add("version", "the daemon runs hive "+s.Version+", but this binary is "+cluster.Version,
 			"The installed version is not in use.", "Restart the daemons, one node at a time.")
 	}
 	if _, err := os.Stat("/run/systemd/system"); err == nil && !supervised(p.daemon) {

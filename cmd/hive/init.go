@@ -13,7 +13,9 @@ import (
 	"hive/internal/words"
 	"hive/node"
 	"hive/node/admin"
+	"hive/node/cluster"
 	"hive/node/diagnosis"
+	"hive/node/nodedir"
 )
 
 type initOptions struct {
@@ -30,7 +32,7 @@ type placeOptions struct {
 	dir, region, zone, name string
 	bind, advertise         string
 	detach, foreground      bool
-	limits                  node.Limits
+	limits                  nodedir.Limits
 	log                     logOptions
 
 	command string                                                                 // the user has called; "": init or join
@@ -198,5 +200,5 @@ func showInit(w io.Writer, made node.Initialised, env awsEnv) {
 	fmt.Fprintf(w, "For the aws CLI (root access key, stored in %s):\n%s%s\n",
 		made.Credentials, env.exports("  "), endpointNote)
 	fmt.Fprintf(w, "DNS hints: %s (/etc/hosts entries that let Terraform use the endpoint http://s3.%s:%s), "+
-		"%s (zone file records)\n", made.HostsFile, strings.TrimPrefix(string(made.Node), "n-"), node.APIPort, made.ZoneFile)
+		"%s (zone file records)\n", made.HostsFile, strings.TrimPrefix(string(made.Node), "n-"), cluster.APIPort, made.ZoneFile)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/node"
+	"hive/node/nodedir"
 )
 
 // keepLeasesCommand is the lease keeper, which the daemon starts beside its guests.
@@ -18,7 +19,7 @@ func keepLeasesCommand() *cli.Command {
 				return err
 			}
 			log := slog.New(slog.NewTextHandler(c.App.ErrWriter, nil))
-			return node.KeepLeases(c.Context, node.Dir(c.Args().First()), c.Args().Get(1), log)
+			return node.KeepLeases(c.Context, nodedir.Dir(c.Args().First()), c.Args().Get(1), log)
 		},
 	}
 }

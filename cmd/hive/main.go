@@ -15,7 +15,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/node"
 	"hive/node/cluster"
 )
 
@@ -76,7 +75,7 @@ Create a three-node cluster:
   any host:     hive status
 
 Every command accepts --help and --output json.`,
-		Version:              node.Version,
+		Version:              cluster.Version,
 		EnableBashCompletion: true,
 		ExitErrHandler:       func(*cli.Context, error) {},
 		OnUsageError:         onUsageError,

@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/node"
+	"hive/node/cluster"
 )
 
 // manTemplate replaces the library's default, which lists all subcommands on one page without their descriptions.
@@ -67,7 +67,7 @@ func writeManPages(dir, path string, c *cli.Command) error {
 		options = append(options, fmt.Sprintf("**%s**\n: %s", names, usage))
 	}
 	page := cli.App{
-		Name: strings.ReplaceAll(path, " ", "-"), Version: node.Version, Usage: c.Usage,
+		Name: strings.ReplaceAll(path, " ", "-"), Version: cluster.Version, Usage: c.Usage,
 		UsageText:   fmt.Sprintf("**%s** [options] %s", path, c.ArgsUsage),
 		Description: indentedLines.ReplaceAllString(c.Description, "\n```\n$0\n```"),
 		Commands:    c.Subcommands, Metadata: map[string]any{"options": options},

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"syscall"
 
-	"hive/node"
+	"hive/node/cluster"
 )
 
 // checkPorts returns an error if one of a node's ports is in use on the address. The error names the process.
 func checkPorts(ip string) error {
-	for _, port := range []string{node.ClusterPort, node.GossipPort, node.APIPort, "9001", "9002"} {
+	for _, port := range []string{cluster.Port, cluster.GossipPort, cluster.APIPort, "9001", "9002"} {
 		l, err := net.Listen("tcp", net.JoinHostPort(ip, port))
 		if err == nil {
 			err = l.Close()

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hive/node"
+	"hive/node/nodedir"
 )
 
 type runOptions struct {
@@ -43,7 +44,7 @@ func (o *logOptions) flags() []cli.Flag {
 
 // follow takes what the flags do not say from the node's own choices: see `hive config`.
 func (o *logOptions) follow(c *cli.Context, dir string) error {
-	cfg, err := node.Dir(dir).LoadConfig()
+	cfg, err := nodedir.Dir(dir).LoadConfig()
 	if err != nil {
 		return err
 	}

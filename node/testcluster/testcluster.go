@@ -20,7 +20,8 @@ import (
 	"hive/awsd"
 	"hive/node"
 	"hive/node/admin"
-	"hive/node/backup"
+	"hive/node/backup/archive"
+	"hive/node/cluster"
 )
 
 // Region and zone of every test cluster.
@@ -75,13 +76,13 @@ func Start(t testing.TB, n int, services ...awsd.Service) *Cluster {
 }
 
 // Restore begins a new cluster of n nodes with the state of a backup, and waits until all of them serve.
-func Restore(t testing.TB, n int, from *backup.Opened) (*Cluster, node.Restored) {
+func Restore(t testing.TB, n int, from *archive.Opened) (*Cluster, node.Restored) {
 	t.Helper()
 	return RestoreAt(t, n, from, time.Time{})
 }
 
 // RestoreAt is Restore with the state of a moment behind the backup.
-func RestoreAt(t testing.TB, n int, from *backup.Opened, to time.Time) (*Cluster, node.Restored) {
+func RestoreAt(t testing.TB, n int, from *archive.Opened, to time.Time) (*Cluster, node.Restored) {
 	t.Helper()
 	c := prepare(t, n, nil)
 	first := c.Nodes[0]
@@ -149,7 +150,7 @@ func freeNet(t testing.TB) string {
 	for range 1 << 14 {
 		n := (os.Getpid()*61 + int(nets.Add(1))*257) & (1<<14 - 1)
 		prefix := fmt.Sprintf("127.%d.%d", 64+n>>8, n&0xff)
-		l, err := net.Listen("tcp", prefix+".1:"+node.ClusterPort)
+		l, err := net.Listen("tcp", prefix+".1:"+cluster.Port)
 		if err != nil {
 			continue
 		}

@@ -1,4 +1,4 @@
-package node
+package nodedir
 
 import (
 	"errors"
@@ -49,8 +49,8 @@ func (all GPUs) Addresses() (out []string) {
 	return out
 }
 
-// check does not look at the devices, because they may get their driver at the next boot.
-func (all GPUs) check() error {
+// Validate does not look at the devices, because they may get their driver at the next boot.
+func (all GPUs) Validate() error {
 	for i, g := range all {
 		if !slices.Contains(ec2.GPUFamilies(), g.Family) {
 			return fmt.Errorf("%w: %q is no family of instance types with GPUs: give one of %s", cluster.ErrBadInput, g.Family, strings.Join(ec2.GPUFamilies(), ", "))
@@ -65,8 +65,8 @@ func (all GPUs) check() error {
 	return nil
 }
 
-// usable returns the addresses of those that guests can have now, by family, and why they cannot have the others.
-func (all GPUs) usable() (map[string][]string, error) {
+// Usable returns the addresses of those that guests can have now, by family, and why they cannot have the others.
+func (all GPUs) Usable() (map[string][]string, error) {
 	out := map[string][]string{}
 	errs := vfio.Host.Check(all.Addresses())
 	for i, g := range all {
@@ -75,17 +75,4 @@ func (all GPUs) usable() (map[string][]string, error) {
 		}
 	}
 	return out, errors.Join(errs...)
-}
-
-// offerGPUs finds the GPUs that this run of the daemon gives out, and returns their number for each family.
-func (n *Node) offerGPUs() map[string]int {
-	var err error
-	if n.guests.gpus, err = n.cfg.GPUs.usable(); err != nil {
-		n.log.Warn("instances do not get all GPUs of this node: `hive doctor` says what to do", "cause", err)
-	}
-	counts := map[string]int{}
-	for family, addresses := range n.guests.gpus {
-		counts[family] = len(addresses)
-	}
-	return counts
 }

@@ -1,9 +1,9 @@
-// Package backup writes the states of a cluster's Raft groups into a directory or an S3 bucket, reads them back, and removes old ones. It
+// Package archive writes the states of a cluster's Raft groups into a directory or an S3 bucket, reads them back, and removes old ones. It
 // encrypts everything for a recipient, so that a node can write backups without being able to open them. It neither starts a cluster nor
 // asks one: the states are handed in and out.
 //
-// DESIGN.md beside this file has the format and the reasons.
-package backup
+// ../DESIGN.md has the format and the reasons.
+package archive
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package node
+package nodedir
 
 import (
 	"encoding/json"
@@ -19,29 +19,29 @@ func other() string {
 }
 
 func TestANodeTellsNoArchitectureThatItCannotEmulate(t *testing.T) {
-	if got, err := (Limits{}).archs(t.Context()); err != nil || (got == nil) != (qemu.HostArch() == qemu.X86) {
+	if got, err := (Limits{}).Archs(t.Context()); err != nil || (got == nil) != (qemu.HostArch() == qemu.X86) {
 		t.Errorf("without emulation: %v, %v", got, err) // x86_64 alone needs no words
 	}
 	t.Setenv("PATH", t.TempDir())
-	if got, err := (Limits{Emulate: []string{other()}}).archs(t.Context()); !errors.Is(err, qemu.ErrNoEmulator) || slices.Contains(got, other()) {
+	if got, err := (Limits{Emulate: []string{other()}}).Archs(t.Context()); !errors.Is(err, qemu.ErrNoEmulator) || slices.Contains(got, other()) {
 		t.Errorf("without the emulator: %v, %v", got, err)
 	}
 }
 
 func TestOnlyAnotherArchitectureIsEmulated(t *testing.T) {
 	for _, arch := range []string{qemu.HostArch(), "vax", ""} {
-		if err := (Limits{Emulate: []string{arch}}).check(); !errors.Is(err, cluster.ErrBadInput) {
+		if err := (Limits{Emulate: []string{arch}}).Validate(); !errors.Is(err, cluster.ErrBadInput) {
 			t.Errorf("%q: %v", arch, err)
 		}
 	}
-	if err := (Limits{Emulate: []string{other()}}).check(); err != nil {
+	if err := (Limits{Emulate: []string{other()}}).Validate(); err != nil {
 		t.Error(err)
 	}
 }
 
 // TestAChoiceAgainstEmulationIsKept tells the node.json of this version from that of earlier ones, whose arm64 nodes had guests of x86_64.
 func TestAChoiceAgainstEmulationIsKept(t *testing.T) {
-	raw, err := json.Marshal(Limits{}.chosen())
+	raw, err := json.Marshal(Limits{}.ForNewNode())
 	if err != nil {
 		t.Fatal(err)
 	}

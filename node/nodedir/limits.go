@@ -1,4 +1,4 @@
-package node
+package nodedir
 
 import (
 	"bufio"
@@ -28,18 +28,18 @@ type Limits struct {
 const (
 	// vcpusPerCore is the overcommitment of cores. Most guests are idle.
 	vcpusPerCore = 4
-	// vxlanPort is IANA's port for VXLAN (RFC 7348).
-	vxlanPort = 4789
+	// DefaultVXLANPort is IANA's port for VXLAN (RFC 7348).
+	DefaultVXLANPort = 4789
 )
 
-// fill derives missing limits from the host. Each core is counted four times and memory once. A fifth of the memory,
+// WithDefaults derives missing limits from the host. Each core is counted four times and memory once. A fifth of the memory,
 // but at least 1 GiB, stays for the host itself and for the cache of volumes, which uses an eighth at most.
-func (l Limits) fill() (Limits, error) {
+func (l Limits) WithDefaults() (Limits, error) {
 	if l.VCPUs == 0 {
 		l.VCPUs = vcpusPerCore * runtime.NumCPU()
 	}
 	if l.VXLANPort == 0 {
-		l.VXLANPort = vxlanPort
+		l.VXLANPort = DefaultVXLANPort
 	}
 	if l.MemoryMiB == 0 {
 		total, err := hostMemory()
@@ -54,17 +54,17 @@ func (l Limits) fill() (Limits, error) {
 	return l, nil
 }
 
-// chosen returns the limits of a new node.
-func (l Limits) chosen() Limits {
+// ForNewNode returns the limits of a new node.
+func (l Limits) ForNewNode() Limits {
 	if l.Emulate == nil {
 		l.Emulate = []string{}
 	}
 	return l
 }
 
-// archs returns what the node tells the others of its guests' architectures. That is nothing on a host that runs x86_64 alone. An architecture whose
+// Archs returns what the node tells the others of its guests' architectures. That is nothing on a host that runs x86_64 alone. An architecture whose
 // emulator is missing is left out, with the error.
-func (l Limits) archs(ctx context.Context) (out []string, err error) {
+func (l Limits) Archs(ctx context.Context) (out []string, err error) {
 	out = []string{qemu.HostArch()}
 	for _, arch := range l.Emulate {
 		if missing := qemu.Emulates(ctx, arch); missing != nil {
@@ -80,9 +80,9 @@ func (l Limits) archs(ctx context.Context) (out []string, err error) {
 }
 
 // HostLimits returns this host's default capacity for guests.
-func HostLimits() (Limits, error) { return Limits{}.fill() }
+func HostLimits() (Limits, error) { return Limits{}.WithDefaults() }
 
-func (l Limits) check() error {
+func (l Limits) Validate() error {
 	if l.VCPUs < 0 || l.MemoryMiB < 0 || l.VXLANPort < 0 || l.VXLANPort > 65535 {
 		return fmt.Errorf("limits of a node must not be negative: %+v", l)
 	}
@@ -94,7 +94,7 @@ func (l Limits) check() error {
 			return fmt.Errorf("%w: instances cannot have the architecture %q: give %s or %s", cluster.ErrBadInput, arch, qemu.X86, qemu.ARM)
 		}
 	}
-	return l.GPUs.check()
+	return l.GPUs.Validate()
 }
 
 // hostMemory returns the host's memory in MiB (proc_meminfo(5)).

@@ -1,0 +1,90 @@
+// Package httpjson sends and serves the JSON requests of the cluster port and the admin socket.
+package httpjson
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+
+	"hive/node/admin"
+)
+
+// Timeout is the time limit for a request to one peer.
+const Timeout = 10 * time.Second
+
+// statusError is the answer of a peer that is not what was asked for. An older version answers 404 to what it does not know.
+type statusError struct {
+	code int
+	text string
+}
+
+func (e statusError) Error() string { return e.text }
+
+// Get calls a peer's internal HTTP API.
+func Get(ctx context.Context, client *http.Client, url string, out any) error {
+	return call(ctx, client, http.MethodGet, url, nil, out)
+}
+
+// Post calls a peer's internal HTTP API with a body. out may be nil.
+func Post(ctx context.Context, client *http.Client, url string, in, out any) error {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return err
+	}
+	return call(ctx, client, http.MethodPost, url, bytes.NewReader(body), out)
+}
+
+func call(ctx context.Context, client *http.Client, method, url string, body io.Reader, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, method, url, body)
+	if err != nil {
+		return err
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode/100 != 2 {
+		why, err := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
+		if err != nil {
+			return err
+		}
+		return statusError{resp.StatusCode, strings.TrimSpace(fmt.Sprintf("%s: %s %s", url, resp.Status, why))}
+	}
+	if out == nil {
+		return nil
+	}
+	return json.NewDecoder(resp.Body).Decode(out)
+}
+
+// Write sends a response. A failure means that the client has gone, so it is only logged.
+func Write(w http.ResponseWriter, log *slog.Logger, out any) {
+	w.Header().Set("Content-Type", "application/json")
+	if err := json.NewEncoder(w).Encode(out); err != nil {
+		log.Debug("answer to a peer", "err", err)
+	}
+}
+
+// Error answers a client of the admin socket with an error.
+func Error(w http.ResponseWriter, log *slog.Logger, status int, err error) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	if err := json.NewEncoder(w).Encode(admin.Error{Message: err.Error()}); err != nil {
+		log.Debug("admin answer", "err", err)
+	}
+}
+
+// HasStatus reports whether err is a response with the given status code.
+func HasStatus(err error, code int) bool {
+	var status statusError
+	return errors.As(err, &status) && status.code == code
+}
