@@ -244,7 +244,7 @@ func (d *diagnosis) repair() {
 		d.add(fmt.Sprintf("%s pending handoff, with no progress for %s although all nodes are alive.",
 			verb(r.Owed, "shard", "is", "are"), stands.Round(time.Second)),
 			"The affected objects are readable but may not survive another failure.",
-			"Search for `hand-over is tried again later` in the nodes' logs: it shows the cause, such as a full disk.")
+			"Check the warnings in the nodes' logs for the cause, such as a full disk.")
 	}
 	if r.Rotten > 0 {
 		d.add(fmt.Sprintf("This node found corruption in %s.", words.Plural(r.Rotten, "shard")), "",

@@ -53,7 +53,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		"vacant for a moment": {with(func(s *admin.Status) { s.Places.Vacant = 1024 }), []want{{"1024 of 3072 shard slots", "automatically"}}},
 		"filling":             {with(func(s *admin.Status) { s.Places.Filling = 1024 }), []want{{"1024 of 3072 shard slots are being rebuilt", "before you stop or remove another node"}}},
 		"one copy":            {with(func(s *admin.Status) { s.Places.Each, s.Places.Growth = 1, "RS(2,1)" }), []want{{"Objects have no redundancy, although the cluster has enough nodes for RS(2,1)", "hive placement grow"}}},
-		"owed":                {with(func(s *admin.Status) { s.Repair.Owed, s.Repair.Since = 9, ago }), []want{{"9 shards are pending handoff, with no progress for 5m0s", "hand-over"}}},
+		"owed":                {with(func(s *admin.Status) { s.Repair.Owed, s.Repair.Since = 9, ago }), []want{{"9 shards are pending handoff, with no progress for 5m0s", "warnings in the nodes' logs"}}},
 		"owed to a dead node": {with(func(s *admin.Status) { s.Repair.Owed, s.Repair.Since, s.Members[2].Health = 9, ago, "dead" }), []want{{"n-3", ""}}},
 		"owed for a moment":   {with(func(s *admin.Status) { s.Repair.Owed, s.Repair.Since = 9, now }), nil},
 		"rot":                 {with(func(s *admin.Status) { s.Repair.Rotten, s.Repair.Unsafe = 2, 1 }), []want{{"corruption in 2 shards", ""}, {"1 blob has fewer shards", ""}}},

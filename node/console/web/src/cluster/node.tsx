@@ -179,7 +179,7 @@ function Load({ id }: { id: string }) {
 					times={times}
 					span={600}
 					series={[{ name: cluster.process, values: rates('hive_process_cpu_seconds_total', 100) }]}
-					unit={(n) => `${Math.round(n)} %`}
+					unit={(n) => `${Math.round(n)}%`}
 				/>
 			</Card>
 			<Card title={cluster.memory}>

@@ -59,7 +59,7 @@ export function Monitoring({ id }: { id: string }) {
 					{...common}
 					label={instances.processor}
 					series={[{ name: instances.processor, values: lines.CPUUtilization ?? [] }]}
-					unit={(n) => `${Math.round(n)} %`}
+					unit={(n) => `${Math.round(n)}%`}
 				/>
 			</Card>
 			<Card title={instances.traffic}>

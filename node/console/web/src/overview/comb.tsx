@@ -48,7 +48,7 @@ function Cell({ member, status }: { member: Member; status: Status }) {
 			</svg>
 			<span class="cell-text">
 				{member.leader && <Crown size={14} aria-hidden="true" />}
-				<strong>{name}</strong> <span>{disk ? `${used} %` : member.health}</span>
+				<strong>{name}</strong> <span>{disk ? `${used}%` : member.health}</span>
 				{disk && <span class="hidden">{words.ofDisk(member.health)}</span>}
 			</span>
 		</a>
