@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hive/fsm"
@@ -168,55 +169,57 @@ func TestALostDiskCostsOnlyItsShardsAndIsRepairedAlone(t *testing.T) {
 }
 
 func TestNothingIsWrittenBelowAMissingMount(t *testing.T) {
-	r, x := withDisks(t, 3, 3)
-	o := x.fill(0, 30)
-	r.close(x.node)
-	mounted := x.disks[2]
-	x.disks[2] = vfs.NewMem(1 << 30) // the directory below the mount
-	r.open(x.node)
-	h := x.store().Health()
-	if d := h.Disks[2]; !errors.Is(d.Lost, ErrAbsent) || !strings.Contains(h.Repairing, x.dir(2)) {
-		t.Fatalf("%+v", h)
-	}
-	r.run()
-	x.healed(t, 2)
-	r.checkAll(o, r.ids...)
-	if names, err := x.disks[2].List("/"); len(names) > 0 || err == nil && len(names) > 0 {
-		t.Errorf("below the mount: %v", names)
-	}
-	// Objects are deleted, and then the disk comes back with its old shards.
-	for i := range 10 {
-		r.remove(fmt.Sprint(i))
-	}
-	live := map[ID]bool{}
-	if err := r.live(t.Context(), func(ref Ref) bool { live[ref.ID] = true; return true }); err != nil {
-		t.Fatal(err)
-	}
-	for ref := range o {
-		if !live[ref.ID] {
-			delete(o, ref)
+	synctest.Test(t, func(t *testing.T) {
+		r, x := withDisks(t, 3, 3)
+		o := x.fill(0, 30)
+		r.close(x.node)
+		mounted := x.disks[2]
+		x.disks[2] = vfs.NewMem(1 << 30) // the directory below the mount
+		r.open(x.node)
+		h := x.store().Health()
+		if d := h.Disks[2]; !errors.Is(d.Lost, ErrAbsent) || !strings.Contains(h.Repairing, x.dir(2)) {
+			t.Fatalf("%+v", h)
 		}
-	}
-	r.clock.advance(time.Minute)
-	until(t, "the garbage to be collected", func() (none bool) {
-		err := r.index.View(func(v *fsm.View) error {
-			none = true
-			fsm.GarbageFrom(v, ID{}, func(fsm.Garbage) bool { none = false; return false })
-			return nil
+		r.run()
+		x.healed(t, 2)
+		r.checkAll(o, r.ids...)
+		if names, err := x.disks[2].List("/"); len(names) > 0 || err == nil && len(names) > 0 {
+			t.Errorf("below the mount: %v", names)
+		}
+		// Objects are deleted, and then the disk comes back with its old shards.
+		for i := range 10 {
+			r.remove(fmt.Sprint(i))
+		}
+		live := map[ID]bool{}
+		if err := r.live(t.Context(), func(ref Ref) bool { live[ref.ID] = true; return true }); err != nil {
+			t.Fatal(err)
+		}
+		for ref := range o {
+			if !live[ref.ID] {
+				delete(o, ref)
+			}
+		}
+		r.clock.advance(time.Minute)
+		until(t, "the garbage to be collected", func() (none bool) {
+			err := r.index.View(func(v *fsm.View) error {
+				none = true
+				fsm.GarbageFrom(v, ID{}, func(fsm.Garbage) bool { none = false; return false })
+				return nil
+			})
+			return err == nil && none
 		})
-		return err == nil && none
+		x.disks[2] = mounted
+		if err := x.store().AddDisk(x.spec(2), false); err != nil {
+			t.Fatal(err)
+		}
+		r.checkAll(o, r.ids...)
+		r.clock.advance(25 * time.Hour)
+		if _, err := x.store().CollectOrphans(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		r.complete() // neither deleted shards nor second copies are left
+		r.checkAll(o, r.ids...)
 	})
-	x.disks[2] = mounted
-	if err := x.store().AddDisk(x.spec(2), false); err != nil {
-		t.Fatal(err)
-	}
-	r.checkAll(o, r.ids...)
-	r.clock.advance(25 * time.Hour)
-	if _, err := x.store().CollectOrphans(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	r.complete() // neither deleted shards nor second copies are left
-	r.checkAll(o, r.ids...)
 }
 
 func TestADiskThatIsRemovedIsEmptiedFirst(t *testing.T) {
@@ -254,16 +257,18 @@ func TestAFullDiskLeavesItsNewShardsToTheOthers(t *testing.T) {
 }
 
 func TestADiskThatHangsWhileTheNodeStartsIsLeftOut(t *testing.T) {
-	r, x := withDisks(t, 3, 2)
-	o := x.fill(0, 10)
-	r.close(x.node)
-	x.freeze[1].Hang()
-	defer x.freeze[1].Thaw()
-	r.open(x.node)
-	if d := x.store().Health().Disks[1]; !errors.Is(d.Lost, ErrHangs) {
-		t.Errorf("%+v", d)
-	}
-	r.checkAll(o, r.ids...)
+	synctest.Test(t, func(t *testing.T) {
+		r, x := withDisks(t, 3, 2)
+		o := x.fill(0, 10)
+		r.close(x.node)
+		x.freeze[1].Hang()
+		defer x.freeze[1].Thaw()
+		r.open(x.node)
+		if d := x.store().Health().Disks[1]; !errors.Is(d.Lost, ErrHangs) {
+			t.Errorf("%+v", d)
+		}
+		r.checkAll(o, r.ids...)
+	})
 }
 
 func TestSwappedDisksAreNoticed(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hive/fsm"
@@ -206,33 +207,35 @@ func TestAWriteAsksNodesOfWhichTooManyAreDoubted(t *testing.T) {
 }
 
 func TestAHungNodeCostsOneRequestItsPatience(t *testing.T) {
-	r := newRig(t, 3, hedged)
-	o := objects{}
-	for i, n := range sizes {
-		data := random(uint64(i), n)
-		o[r.put("n-a", fmt.Sprint(i), data)] = data
-	}
-	r.faults.set(r.faults.hung, "n-c", true)
-	began := time.Now()
-	data := random(9, 1<<20)
-	o[r.put("n-a", "first", data)] = data
-	if took := time.Since(began); took < 400*time.Millisecond {
-		t.Errorf("first write took %v: it did not wait for the node", took)
-	}
-	asked := r.faults.count("n-c")
-	for i := range 20 {
-		data := random(uint64(30+i), 5000)
-		o[r.put("n-a", fmt.Sprint("then", i), data)] = data
-	}
-	if again := r.faults.count("n-c") - asked; again > 5 {
-		t.Errorf("the hung node was asked %d times for 20 more writes", again)
-	}
-	r.checkAll(o, "n-a", "n-b")
-	r.run()
-	r.faults.set(r.faults.hung, "n-c", false)
-	r.settled()
-	r.dropped()
-	r.complete()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 3, hedged)
+		o := objects{}
+		for i, n := range sizes {
+			data := random(uint64(i), n)
+			o[r.put("n-a", fmt.Sprint(i), data)] = data
+		}
+		r.faults.set(r.faults.hung, "n-c", true)
+		began := time.Now()
+		data := random(9, 1<<20)
+		o[r.put("n-a", "first", data)] = data
+		if took := time.Since(began); took < 400*time.Millisecond {
+			t.Errorf("first write took %v: it did not wait for the node", took)
+		}
+		asked := r.faults.count("n-c")
+		for i := range 20 {
+			data := random(uint64(30+i), 5000)
+			o[r.put("n-a", fmt.Sprint("then", i), data)] = data
+		}
+		if again := r.faults.count("n-c") - asked; again > 5 {
+			t.Errorf("the hung node was asked %d times for 20 more writes", again)
+		}
+		r.checkAll(o, "n-a", "n-b")
+		r.run()
+		r.faults.set(r.faults.hung, "n-c", false)
+		r.settled()
+		r.dropped()
+		r.complete()
+	})
 }
 
 func TestReadsGoAroundAHungNode(t *testing.T) {
@@ -255,66 +258,70 @@ func TestReadsGoAroundAHungNode(t *testing.T) {
 func TestANodeThatStopsInTheMiddleIsReplaced(t *testing.T) {
 	for _, how := range []string{"refuses", "hangs"} {
 		t.Run(how, func(t *testing.T) {
-			r := newRig(t, 3, hedged)
-			puts := 0
-			r.faults.before["n-b"] = func(op string, p *Put, _ Get) error {
-				if op == "put" && p.seq == 2 {
-					if puts++; how == "hangs" {
-						r.faults.set(r.faults.hung, "n-b", true)
-					} else {
-						r.faults.set(r.faults.down, "n-b", true)
-						return errors.New("connection reset")
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t, 3, hedged)
+				puts := 0
+				r.faults.before["n-b"] = func(op string, p *Put, _ Get) error {
+					if op == "put" && p.seq == 2 {
+						if puts++; how == "hangs" {
+							r.faults.set(r.faults.hung, "n-b", true)
+						} else {
+							r.faults.set(r.faults.down, "n-b", true)
+							return errors.New("connection reset")
+						}
 					}
+					return nil
 				}
-				return nil
-			}
-			data := random(1, 7<<20+3)
-			ref := r.put("n-a", "k", data)
-			if puts == 0 {
-				t.Fatal("the fault was never met")
-			}
-			r.check("n-a", ref, data)
-			r.faults.set(r.faults.down, "n-a", true) // n-c alone is left, with what it keeps
-			r.check("n-c", ref, data)
-			r.faults.set(r.faults.down, "n-a", false)
-			r.faults.set(r.faults.down, "n-b", false)
-			r.faults.set(r.faults.hung, "n-b", false)
-			r.faults.mu.Lock()
-			delete(r.faults.before, "n-b")
-			r.faults.mu.Unlock()
-			r.run()
-			r.settled()
-			r.dropped()
-			r.complete()
-			r.check("n-b", ref, data)
+				data := random(1, 7<<20+3)
+				ref := r.put("n-a", "k", data)
+				if puts == 0 {
+					t.Fatal("the fault was never met")
+				}
+				r.check("n-a", ref, data)
+				r.faults.set(r.faults.down, "n-a", true) // n-c alone is left, with what it keeps
+				r.check("n-c", ref, data)
+				r.faults.set(r.faults.down, "n-a", false)
+				r.faults.set(r.faults.down, "n-b", false)
+				r.faults.set(r.faults.hung, "n-b", false)
+				r.faults.mu.Lock()
+				delete(r.faults.before, "n-b")
+				r.faults.mu.Unlock()
+				r.run()
+				r.settled()
+				r.dropped()
+				r.complete()
+				r.check("n-b", ref, data)
+			})
 		})
 	}
 }
 
 // A node loses power in the middle of a large blob. It has then lost the unsynced records and reports that.
 func TestANodeThatLostPowerInTheMiddleIsReplaced(t *testing.T) {
-	r := newRig(t, 3)
-	var once sync.Once
-	r.faults.before["n-b"] = func(op string, p *Put, _ Get) error {
-		if op == "put" && p.seq == 3 {
-			once.Do(func() {
-				r.disks["n-b"] = r.disks["n-b"].CrashClone(nil)
-				r.open("n-b")
-			})
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 3)
+		var once sync.Once
+		r.faults.before["n-b"] = func(op string, p *Put, _ Get) error {
+			if op == "put" && p.seq == 3 {
+				once.Do(func() {
+					r.disks["n-b"] = r.disks["n-b"].CrashClone(nil)
+					r.open("n-b")
+				})
+			}
+			return nil
 		}
-		return nil
-	}
-	data := random(1, 5<<20)
-	ref, owed, err := r.stores["n-a"].Write(t.Context(), "b/k", bytes.NewReader(data), int64(len(data)))
-	if err != nil || len(owed) != 1 || owed[0].Node != "n-b" {
-		t.Fatalf("%v %v", owed, err)
-	}
-	r.record("k", ref, owed)
-	r.run()
-	r.settled()
-	r.dropped()
-	r.complete()
-	r.check("n-b", ref, data)
+		data := random(1, 5<<20)
+		ref, owed, err := r.stores["n-a"].Write(t.Context(), "b/k", bytes.NewReader(data), int64(len(data)))
+		if err != nil || len(owed) != 1 || owed[0].Node != "n-b" {
+			t.Fatalf("%v %v", owed, err)
+		}
+		r.record("k", ref, owed)
+		r.run()
+		r.settled()
+		r.dropped()
+		r.complete()
+		r.check("n-b", ref, data)
+	})
 }
 
 func TestAFullNodeRefusesWritesWithItsCause(t *testing.T) {
@@ -357,23 +364,25 @@ func (r *rig) rot(id fsm.NodeID) (n int) {
 }
 
 func TestAHintThatIsRottenIsRebuiltAtHandOver(t *testing.T) {
-	r := newRig(t, 3)
-	r.faults.set(r.faults.down, "n-c", true)
-	o := objects{}
-	for i, n := range sizes {
-		data := random(uint64(i), n)
-		o[r.put("n-a", fmt.Sprint(i), data)] = data
-	}
-	r.rot("n-a")
-	r.faults.set(r.faults.down, "n-c", false)
-	r.run()
-	r.settled()
-	if _, err := r.stores["n-a"].Scrub(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	r.dropped()
-	r.complete()
-	r.checkAll(o, r.ids...)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 3)
+		r.faults.set(r.faults.down, "n-c", true)
+		o := objects{}
+		for i, n := range sizes {
+			data := random(uint64(i), n)
+			o[r.put("n-a", fmt.Sprint(i), data)] = data
+		}
+		r.rot("n-a")
+		r.faults.set(r.faults.down, "n-c", false)
+		r.run()
+		r.settled()
+		if _, err := r.stores["n-a"].Scrub(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		r.dropped()
+		r.complete()
+		r.checkAll(o, r.ids...)
+	})
 }
 
 func TestANodeThatLostItsDiskIsFilledAgain(t *testing.T) {
@@ -398,21 +407,23 @@ func TestANodeThatLostItsDiskIsFilledAgain(t *testing.T) {
 }
 
 func TestAnEmptyStoreRepairsItself(t *testing.T) {
-	r := newRig(t, 3)
-	data := random(1, 5000)
-	r.put("n-a", "k", data)
-	r.close("n-c")
-	r.disks["n-c"] = vfs.NewMem(1 << 40)
-	s := r.open("n-c")
-	r.run()
-	deadline := time.Now().Add(20 * time.Second)
-	for s.local.all()[0].disk.wounded().cause != "" {
-		if time.Now().After(deadline) {
-			t.Fatal("still empty")
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 3)
+		data := random(1, 5000)
+		r.put("n-a", "k", data)
+		r.close("n-c")
+		r.disks["n-c"] = vfs.NewMem(1 << 40)
+		s := r.open("n-c")
+		r.run()
+		deadline := time.Now().Add(20 * time.Second)
+		for s.local.all()[0].disk.wounded().cause != "" {
+			if time.Now().After(deadline) {
+				t.Fatal("still empty")
+			}
+			time.Sleep(5 * time.Millisecond)
 		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	r.complete()
+		r.complete()
+	})
 }
 
 func TestTooManyLossesAreToldApart(t *testing.T) {

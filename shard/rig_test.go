@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hive/fsm"
@@ -392,6 +393,8 @@ func overHTTP(r *rig) { r.http = true }
 
 // transports runs a test with each implementation of Peers.
 func transports(t *testing.T, nodes int, test func(t *testing.T, r *rig)) {
-	t.Run("direct", func(t *testing.T) { test(t, newRig(t, nodes)) })
+	t.Run("direct", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { test(t, newRig(t, nodes)) })
+	})
 	t.Run("http", func(t *testing.T) { test(t, newRig(t, nodes, overHTTP)) })
 }

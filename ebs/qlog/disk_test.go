@@ -167,6 +167,7 @@ func TestAFullCopyStopsNobodyAndCatchesUp(t *testing.T) {
 }
 
 func TestACopyWhoseDiskHangsStopsNobodyAndGathersNothing(t *testing.T) {
+	t.Parallel()
 	b := newBed(t, 3)
 	var disk vfs.Freezer
 	b.stop("n-c")
@@ -208,6 +209,7 @@ func TestACopyWhoseDiskHangsStopsNobodyAndGathersNothing(t *testing.T) {
 }
 
 func TestAnOwnerWhoseDiskHangsGoesOnWhenItAnswers(t *testing.T) {
+	t.Parallel()
 	b := newBed(t, 3)
 	var disk vfs.Freezer
 	b.stop("n-a")
