@@ -179,7 +179,7 @@ func (x scalingCompute) Impaired(ctx context.Context, account fsm.AccountID) (ma
 			case s.SystemStatus.Status == types.SummaryStatusImpaired:
 				i, _ := fsm.Instances.Get(v, id)
 				lease, _ := fsm.HostLeases.Get(v, i.Node)
-				out[id] = max(lease.Lasts(), x.n.lease.witness.Grace()) + lostFor
+				out[id] = max(lease.Lasts(), x.n.lease.Witness.Grace()) + lostFor
 			}
 		}
 		return nil

@@ -30,6 +30,7 @@ import (
 	"hive/node/console"
 	"hive/node/internal/httpjson"
 	"hive/node/operator"
+	"hive/node/tunnel"
 	"hive/service/events"
 	"hive/service/events/pattern"
 )
@@ -53,16 +54,16 @@ const (
 )
 
 // newConsole returns the web console, whose pages ask the AWS API and the operators' operations of this node.
-func (n *Node) newConsole(front *awsd.Server) *console.Server {
-	sealer := forConsole{n.box}
+func (d *daemon) newConsole(front *awsd.Server) *console.Server {
+	sealer := forConsole{d.box}
 	return console.New(console.Config{
-		About: console.About{Region: n.cfg.Region, Node: string(n.cfg.Node), Version: cluster.Version, Endpoint: n.apiURL()},
-		Users: n.who.users, Keys: n.who.keys, Bearers: access.NewKeys(leased{n.control}, sealer, n.clock.Now), Codec: session.New(sealer),
-		Root: n.rootCaller, SignedIn: n.trail.SignedIn,
+		About: console.About{Region: d.cfg.Region, Node: string(d.cfg.Node), Version: cluster.Version, Endpoint: d.apiURL()},
+		Users: d.who.users, Keys: d.who.keys, Bearers: access.NewKeys(leased{d.control}, sealer, d.clock.Now), Codec: session.New(sealer),
+		Root: d.rootCaller, SignedIn: d.trail.SignedIn,
 		Calls: front.Calls(console.CallerOf), Objects: front.ServeSession("s3", console.CallerOf),
-		Share: n.share, Events: n.eventsOf, Enter: n.enter, Trace: n.traceFor,
-		MayOperate: n.mayOperate, Operate: n.operateAs,
-		Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+		Share: d.share, Events: d.eventsOf, Enter: d.enter, Trace: d.traceFor,
+		MayOperate: d.mayOperate, Operate: d.operateAs,
+		Clock: d.clock.Now, Rand: rand.Reader, Log: d.log,
 	})
 }
 
@@ -77,35 +78,35 @@ func (n *Node) consoleURL() string {
 }
 
 // runConsole serves the web console. A node whose port is taken does without it: an earlier version left the port to others.
-func (n *Node) runConsole(front *awsd.Server) func(context.Context) error {
+func (d *daemon) runConsole(front *awsd.Server) func(context.Context) error {
 	return func(ctx context.Context) error {
-		listener, err := net.Listen("tcp", n.bindAddr(":"+cluster.ConsolePort))
+		listener, err := net.Listen("tcp", d.bindAddr(":"+cluster.ConsolePort))
 		if err != nil {
-			n.log.Warn("this node does without the web console", "cause", err)
-			n.web.trouble.Store(&err)
+			d.log.Warn("this node does without the web console", "cause", err)
+			d.web.trouble.Store(&err)
 			<-ctx.Done()
 			return nil
 		}
-		server := n.newConsole(front)
-		n.web.server.Store(server)
-		defer n.web.server.Store(nil)
-		return server.Run(ctx, listener, n.serverTLS())
+		server := d.newConsole(front)
+		d.web.server.Store(server)
+		defer d.web.server.Store(nil)
+		return server.Run(ctx, listener, d.serverTLS())
 	}
 }
 
 // serveConsoleLink answers `hive console` with a link that signs in once.
-func (n *Node) serveConsoleLink(w http.ResponseWriter, _ *http.Request) {
-	server, trouble := n.web.server.Load(), n.web.trouble.Load()
+func (d *daemon) serveConsoleLink(w http.ResponseWriter, _ *http.Request) {
+	server, trouble := d.web.server.Load(), d.web.trouble.Load()
 	switch {
 	case !console.Built():
-		httpjson.Error(w, n.log, http.StatusConflict, errors.New("this program was built without the web console: `make console build` builds both"))
+		httpjson.Error(w, d.log, http.StatusConflict, errors.New("this program was built without the web console: `make console build` builds both"))
 	case server != nil:
 		secret, until := server.NewLink()
-		httpjson.Write(w, n.log, admin.ConsoleLink{URL: n.consoleURL() + "/", Link: n.consoleURL() + "/sign-in#" + secret, Until: until})
+		httpjson.Write(w, d.log, admin.ConsoleLink{URL: d.consoleURL() + "/", Link: d.consoleURL() + "/sign-in#" + secret, Until: until})
 	case trouble != nil:
-		httpjson.Error(w, n.log, http.StatusConflict, fmt.Errorf("the web console of this node does not run: %w", *trouble))
+		httpjson.Error(w, d.log, http.StatusConflict, fmt.Errorf("the web console of this node does not run: %w", *trouble))
 	default:
-		httpjson.Error(w, n.log, http.StatusConflict, errors.New("the web console does not run yet: try again in a moment"))
+		httpjson.Error(w, d.log, http.StatusConflict, errors.New("the web console does not run yet: try again in a moment"))
 	}
 }
 
@@ -126,12 +127,12 @@ func (n *Node) mayOperate(ctx context.Context, c *principal.Caller, change bool)
 }
 
 // operateAs returns the operations of operators. The trail has their changes under the caller.
-func (n *Node) operateAs(c *principal.Caller) http.Handler {
+func (d *daemon) operateAs(c *principal.Caller) http.Handler {
 	return socket.Handler(socket.Config{
-		Operator: n.operators.As(operator.Identity{Name: c.ARN, From: c.SourceIP}), Log: n.log,
+		Operator: d.operators.As(operator.Identity{Name: c.ARN, From: c.SourceIP}), Log: d.log,
 		Others: map[string]http.Handler{
-			"GET /v1/metrics": http.HandlerFunc(n.sendMetrics),
-			"GET /v1/disks":   http.HandlerFunc(n.serveDisks),
+			"GET /v1/metrics": http.HandlerFunc(d.sendMetrics),
+			"GET /v1/disks":   d.disks,
 		},
 	})
 }
@@ -175,9 +176,9 @@ func (n *Node) enter(ctx context.Context, c *principal.Caller, instance, way str
 	if i.State != fsm.InstanceRunning {
 		return nil, fmt.Errorf("the instance is %s: start it first", i.State)
 	}
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	ctx, cancel := context.WithTimeout(ctx, tunnel.Timeout)
 	defer cancel()
-	return n.reach(ctx, i, way)
+	return n.guests.tunnels.Dial(ctx, i, way)
 }
 
 // longestShare is how long a link to an object can work, as in AWS's console.

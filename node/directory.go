@@ -8,60 +8,40 @@ import (
 	"slices"
 
 	"hive/internal/seal"
+	"hive/node/certs"
 	"hive/node/nodedir"
-	"hive/node/peer"
 )
 
-// lock prevents a second daemon from using the directory.
-func (n *Node) lock() (err error) {
-	n.unlock, err = n.dir.Lock()
-	return err
-}
-
 // loadIdentity loads node.json, the node's keys and its certificate.
-func (n *Node) loadIdentity() error {
-	cfg, err := n.dir.LoadConfig()
+func (d *daemon) loadIdentity() error {
+	cfg, err := d.dir.LoadConfig()
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%s is not a node's directory, for it has no %s: begin with `hive init` or `hive join`", n.opts.Dir, nodedir.FileNode)
+		return fmt.Errorf("%s is not a node's directory, for it has no %s: begin with `hive init` or `hive join`", d.opts.Dir, nodedir.FileNode)
 	}
 	if err != nil {
 		return err
 	}
-	if cfg.Superseded != "" {
-		n.standing.evicted.Store(true) // the last run may have been killed before it stopped its guests
-		return fmt.Errorf("%w: %s", ErrEvicted, cfg.Superseded)
-	}
-	if err := n.override(&cfg); err != nil {
+	if err := d.guard.CheckRecorded(cfg); err != nil {
 		return err
 	}
-	if len(n.opts.Disks) > 0 {
-		if err := n.dir.ChangeDisks(func([]nodedir.Disk) []nodedir.Disk { return cfg.Disks }); err != nil {
+	if err := d.override(&cfg); err != nil {
+		return err
+	}
+	if len(d.opts.Disks) > 0 {
+		if err := d.dir.ChangeDisks(func([]nodedir.Disk) []nodedir.Disk { return cfg.Disks }); err != nil {
 			return err
 		}
 	}
-	n.cfg = cfg
-	sealKeys, err := n.dir.ReadKeys(nodedir.FileSeal)
+	d.cfg = cfg
+	sealKeys, err := d.dir.ReadKeys(nodedir.FileSeal)
 	if err != nil {
 		return err
 	}
-	if n.box, err = seal.New(slices.Concat(sealKeys...), rand.Reader); err != nil {
+	if d.box, err = seal.New(slices.Concat(sealKeys...), rand.Reader); err != nil {
 		return err
 	}
-	ca, err := os.ReadFile(n.dir.Path(nodedir.FileCA))
-	if err != nil {
-		return err
-	}
-	n.ca.Store(&ca)
-	chain, err := n.dir.Certificate(ca)
-	if err != nil {
-		return fmt.Errorf("%s: %w", n.dir.Path(nodedir.FileCert), err)
-	}
-	roots, err := peer.Authorities(ca)
-	if err != nil {
-		return fmt.Errorf("%s is damaged: %w", n.dir.Path(nodedir.FileCA), err)
-	}
-	n.identity = peer.NewIdentity(cfg.Node, chain, roots)
-	return n.checkCertificate(roots)
+	d.identity, err = certs.Load(d.dir, cfg.Node)
+	return err
 }
 
 // override applies the options of this run on top of node.json.

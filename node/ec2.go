@@ -27,14 +27,14 @@ import (
 // openEC2 creates the services of the EC2 API and of the EBS direct APIs.
 func (n *Node) openEC2(volumes *ebs.Manager, objects *s3.Service) (*ec2.Service, *ec2.Direct) {
 	service := ec2.New(ec2.Config{
-		Witnesses: n.lease.witness, Monotonic: time.Now,
+		Witnesses: n.lease.Witness, Monotonic: time.Now,
 
 		Region: n.cfg.Region, Node: n.cfg.Node, Control: everywhere{hopeful{n.control}}, Nodes: n.hosts, NodesChanged: n.gossip.Changed, OtherZones: func() bool { return n.tuning.Load().OtherZones }, Storage: volumes, Keys: n.keys, Console: n.console, Screen: n.screen, Interrupt: n.interrupt, Variables: n.variables,
 		Objects: objectReader{objects}.open, Unpack: image.Unpack, ToRaw: toRaw, Store: exportStore{objects, n.cfg.Region}, Blocks: snapshotBlocks{volumes}, FromRaw: image.FromRaw, Scratch: n.dir.Path("scratch"), Room: n.scratchRoom, Leader: n.control.IsLeader,
 		Replicas: ebs.LogCopies, NodeLostAfter: nodeLostAfter, Stalled: stalledVolumes{n, volumes}.ask, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
-		Dictionary: uefivars.HostDictionary, Upgraded: n.upgraded, Trace: n.trace, MayUseKey: n.mayUseKey("ec2"),
-		ClosedDefaultVPC: func(v *fsm.View) bool { return n.tuningAt(v).Compat.ClosedDefaultVPC },
-		InstanceIDNames:  func(v *fsm.View) bool { return n.tuningAt(v).Compat.InstanceIDNames },
+		Dictionary: uefivars.HostDictionary, Upgraded: n.gate.Upgraded, Trace: n.trace, MayUseKey: n.mayUseKey("ec2"),
+		ClosedDefaultVPC: func(v *fsm.View) bool { return n.tuning.At(v).Compat.ClosedDefaultVPC },
+		InstanceIDNames:  func(v *fsm.View) bool { return n.tuning.At(v).Compat.InstanceIDNames },
 	})
 	return service, ec2.NewDirect(service, snapshotBlocks{volumes})
 }
@@ -49,7 +49,7 @@ func (n *Node) hosts() []ec2.NodeInfo {
 	var out []ec2.NodeInfo
 	for _, m := range n.gossip.Members() {
 		caps := m.Meta.Caps
-		instances, logs := n.logs.takes(m.Node, n.alive(m.Node))
+		instances, logs := n.logs.Accepts(m.Node, n.alive(m.Node))
 		caps = slices.DeleteFunc(slices.Clone(caps), func(c string) bool {
 			return c == cluster.CapEC2 && !instances || c == cluster.CapEBS && !logs
 		})

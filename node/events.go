@@ -92,7 +92,7 @@ func (n *Node) newBridge() (*events.Bridge, error) {
 	}
 	return events.New(events.Config{
 		Node: n.cfg.Node, Realm: events.Realm{Cluster: n.cfg.ClusterID, Region: n.cfg.Region}, Groups: groups,
-		Propose: n.control.Propose, Nodes: n.natsNodes, Serve: slices.Contains(n.caps(), cluster.CapNATS), Secret: secret, CA: n.trusted,
+		Propose: n.control.Propose, Nodes: n.natsNodes, Serve: slices.Contains(n.caps(), cluster.CapNATS), Secret: secret, CA: n.identity.CA,
 		Listen: n.bindAddr(":" + NATSPort), RouteListen: n.bindAddr(":" + natsRoutePort),
 		Advertise: net.JoinHostPort(n.cfg.Advertise, NATSPort), RouteAdvertise: net.JoinHostPort(n.cfg.Advertise, natsRoutePort),
 		Certificate: n.identity.Certificate, Roots: n.identity.Roots, External: n.natsURL,

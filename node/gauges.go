@@ -19,7 +19,7 @@ func (n *Node) tellMembers(p *metrics.Page) {
 	seen := map[string]int{}
 	err := n.control.Recall(func(v *fsm.View) error {
 		for id := range fsm.Members.Scan(v, "") {
-			seen[peers{n}.Seen(id)]++
+			seen[n.gossipState(id)]++
 		}
 		return nil
 	})
@@ -165,7 +165,7 @@ func (n *Node) tellShards(p *metrics.Page) {
 		p.Set("hive_repair_rewrite_blobs", float64(r.Unsafe))
 		p.Set("hive_repair_garbage_blobs", float64(r.Garbage))
 	}
-	if places := (blobs{n}).Places(); places != nil {
+	if places := n.shards.Places(); places != nil {
 		p.Set("hive_places", float64(places.All))
 		p.Set("hive_places_vacant", float64(places.Vacant))
 		p.Set("hive_places_filling", float64(places.Filling))

@@ -5,13 +5,12 @@ import (
 	"errors"
 	"net"
 	"runtime"
-	"slices"
 
 	"hive/fsm"
 	"hive/gossip"
 	"hive/node/cluster"
+	"hive/node/disks"
 	"hive/node/nodedir"
-	"hive/raftnode"
 	"hive/vm/qemu"
 	"hive/vm/swtpm"
 )
@@ -33,7 +32,7 @@ func (n *Node) openGossip(ctx context.Context) error {
 		limits.VCPUs = 0 // for older versions, which do not read the reason
 	}
 	_, noTPM := swtpm.Find()
-	holds := n.emptyRoom()
+	holds := disks.InitialCapacity(n.dir, n.cfg.DiskSpecs(n.dir))
 	n.gossip, err = gossip.New(gossip.Config{
 		Node: n.cfg.Node, Bind: net.JoinHostPort(n.cfg.Bind, cluster.GossipPort), Advertise: net.JoinHostPort(n.cfg.Advertise, cluster.GossipPort),
 		Keys: keys, Log: n.log,
@@ -45,40 +44,6 @@ func (n *Node) openGossip(ctx context.Context) error {
 		},
 	})
 	return err
-}
-
-// announce changes what this node tells of itself.
-func (n *Node) announce(change func(*gossip.Meta)) error {
-	n.announcing.Lock()
-	defer n.announcing.Unlock()
-	self, ok := n.gossip.Member(n.cfg.Node)
-	if !ok {
-		return errors.New("gossip does not know this node yet")
-	}
-	change(&self.Meta)
-	return n.gossip.Update(self.Meta)
-}
-
-// seeds returns the members' gossip addresses, or those in node.json while this node does not know its cluster.
-// It adds the addresses that searchPeers has found.
-func (n *Node) seeds() []string {
-	out := n.cfg.Seeds
-	err := n.control.Recall(func(v *fsm.View) error {
-		if _, known := fsm.TheCluster(v); known {
-			out = nil
-		}
-		for _, m := range fsm.Members.Scan(v, "") {
-			out = append(out, m.Gossip)
-		}
-		return nil
-	})
-	if err != nil && !errors.Is(err, raftnode.ErrReplaying) {
-		n.log.Warn("members cannot be read", "err", err)
-	}
-	if found := n.search.seeds.Load(); found != nil {
-		return slices.Concat(*found, out)
-	}
-	return out
 }
 
 func (n *Node) alive(node fsm.NodeID) bool { return n.gossip.Alive(node) }
@@ -94,4 +59,28 @@ func (n *Node) offerGPUs() map[string]int {
 		counts[family] = len(addresses)
 	}
 	return counts
+}
+
+// announce changes what this node tells of itself.
+func (n *Node) announce(change func(*gossip.Meta)) error {
+	n.announcing.Lock()
+	defer n.announcing.Unlock()
+	self, ok := n.gossip.Member(n.cfg.Node)
+	if !ok {
+		return errors.New("gossip does not know this node yet")
+	}
+	change(&self.Meta)
+	return n.gossip.Update(self.Meta)
+}
+
+func (n *Node) gossipState(node fsm.NodeID) string {
+	m, ok := n.gossip.Member(node)
+	switch {
+	case node == n.cfg.Node:
+		return string(gossip.Alive)
+	case !ok:
+		return "unknown" // gossip has never heard of it
+	default:
+		return string(m.State)
+	}
 }

@@ -2,11 +2,10 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"hive/fsm"
@@ -14,6 +13,7 @@ import (
 	"hive/node/admin"
 	"hive/node/cluster"
 	"hive/node/nodedir"
+	"hive/node/recovery"
 	"hive/raftnode"
 )
 
@@ -29,63 +29,54 @@ type group struct {
 // protoRaft returns the ALPN of a Raft group's raw connections.
 func protoRaft(id fsm.GroupID) string { return "hive-raft/" + string(id) }
 
-// openGroups opens the control group and the index groups.
-func (n *Node) openGroups() error {
-	boot, err := bootID()
+// openGroups applies a pending recovery, and opens the control group and the index groups.
+func (d *daemon) openGroups() error {
+	boot, err := nodedir.BootID()
 	if err != nil {
 		return err
 	}
-	for i := range n.cfg.IndexGroups + 1 {
-		id, class := groupAt(i)
-		cfg := n.groupConfig(id, class, boot)
-		cfg.Listener = n.port.Stream(protoRaft(id))
+	configs := []raftnode.Config{d.groupConfig(fsm.ControlGroup, fsm.Control, boot)}
+	for i := range d.cfg.IndexGroups {
+		configs = append(configs, d.groupConfig(fsm.GroupID(fmt.Sprintf("index-%d", i)), fsm.Index, boot))
+	}
+	if err := recovery.Apply(d.dir, &d.cfg, configs, d.log); err != nil {
+		return err
+	}
+	for _, cfg := range configs {
+		cfg.Listener = d.port.Stream(protoRaft(cfg.Group))
 		g, err := raftnode.Open(cfg)
 		if err != nil {
 			return err
 		}
-		n.groups = append(n.groups, &group{Group: g, id: id, hope: newHope()})
+		d.groups = append(d.groups, &group{Group: g, id: cfg.Group, hope: newHope()})
 		// Only the first node creates the groups. The other nodes are added to them.
-		if n.dir.Exists(nodedir.FileGenesis) {
+		if d.dir.Exists(nodedir.FileGenesis) {
 			if err := g.Bootstrap(context.Background()); err != nil {
 				return err
 			}
 		}
 	}
-	n.control, n.index = n.groups[0], n.groups[1:]
+	d.control, d.index = d.groups[0], d.groups[1:]
 	return nil
 }
 
-// groupAt returns a group of the node. The control group is the first.
-func groupAt(i int) (fsm.GroupID, fsm.Class) {
-	if i == 0 {
-		return fsm.ControlGroup, fsm.Control
+// mapGroups converts each group.
+func mapGroups[T any](groups []*group, convert func(*group) T) (out []T) {
+	for _, g := range groups {
+		out = append(out, convert(g))
 	}
-	return fsm.GroupID(fmt.Sprintf("index-%d", i-1)), fsm.Index
+	return out
 }
 
-func (n *Node) groupConfig(id fsm.GroupID, class fsm.Class, boot string) raftnode.Config {
+func (d *daemon) groupConfig(id fsm.GroupID, class fsm.Class, boot string) raftnode.Config {
 	return raftnode.Config{
-		Group: id, Class: class, Node: n.cfg.Node, Dir: filepath.Join(n.opts.Dir, "raft", string(id)), BootID: boot,
-		FS: vfs.Metered(vfs.OS{}, &n.meters.raft),
+		Group: id, Class: class, Node: d.cfg.Node, Dir: filepath.Join(d.opts.Dir, "raft", string(id)), BootID: boot,
+		FS: vfs.Metered(vfs.OS{}, &d.meters.raft),
 		Dial: func(ctx context.Context, node fsm.NodeID, id fsm.GroupID) (net.Conn, error) {
-			return n.port.Dial(ctx, node, protoRaft(id))
+			return d.port.Dial(ctx, node, protoRaft(id))
 		},
-		HTTP: n.port.Client(), Alive: n.alive, Admit: n.admitEntry, Clock: n.clock.Now, Upgraded: n.knownUpgraded, Log: n.log,
+		HTTP: d.port.Client(), Alive: d.alive, Admit: d.admitEntry, Clock: d.clock.Now, Upgraded: d.gate.KnownUpgraded, Log: d.log,
 	}
-}
-
-// bootID returns the kernel's boot id, which differs after each boot of the host: see fsm.Config.
-func bootID() (string, error) {
-	raw, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	return strings.TrimSpace(string(raw)), err
-}
-
-func (n *Node) runGroups(ctx context.Context) error {
-	parts := make([]worker, len(n.groups))
-	for i, g := range n.groups {
-		parts[i] = failStop(g.Run)
-	}
-	return runWorkers(ctx, parts)
 }
 
 // localTimeout is the time limit for a query to this node's own part of a group. A running group answers at once.
@@ -157,3 +148,23 @@ type indexGroup struct{ *group }
 
 // Leader tells whether this node leads the group.
 func (g indexGroup) Leader() bool { return g.IsLeader() }
+
+// admitEntry lets a log entry pass once no backup holds it back, if all members can read it.
+func (d *daemon) admitEntry(entry []byte) error {
+	d.barrier.Wait()
+	return d.gate.Admit(entry)
+}
+
+// propose waits for a leader as long as ctx allows, and returns once the command applies on every node. It may
+// propose cmd more than once, so cmd must be idempotent.
+func (n *Node) propose(ctx context.Context, cmd fsm.Command) error {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
+		err := n.control.ProposeEverywhere(attempt, cmd)
+		cancel()
+		if ctx.Err() != nil || !errors.Is(err, raftnode.ErrNoLeader) && !errors.Is(err, raftnode.ErrUnknownOutcome) {
+			return err
+		}
+		n.log.Info("waiting for a leader of the control group", "err", err)
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -18,26 +17,28 @@ import (
 	"hive/fsm"
 	"hive/net/bgp"
 	"hive/net/dataplane"
-	"hive/net/health"
 	"hive/node/admin"
+	"hive/node/certs"
 	"hive/node/cluster"
 	"hive/node/internal/late"
-	"hive/node/nodedir"
+	"hive/node/lease"
+	"hive/node/tunnel"
 	"hive/vm"
 )
 
 // guests holds the agents of volumes, networks and instances while they run.
 type guests struct {
-	volumes  late.Value[ebs.Manager]
-	network  atomic.Pointer[dataplane.Dataplane]
-	speaker  atomic.Pointer[bgp.Speaker]
-	agent    atomic.Pointer[vm.Agent]
-	noNet    atomic.Pointer[error] // why this node cannot create networks
-	connects net.Listener          // connections from other nodes to instances' ports
-	logs     net.Listener          // connections from other nodes to replicas of volumes' logs
-	gpus     map[string][]string   // see offerGPUs; set before any service starts
-	none     string                // see whyNoGuests; set before any service starts
-	hubs     net.Listener          // connections from other nodes to the multi-attach volumes that this one owns
+	volumes late.Value[ebs.Manager]
+	network atomic.Pointer[dataplane.Dataplane]
+	speaker atomic.Pointer[bgp.Speaker]
+	agent   atomic.Pointer[vm.Agent]
+	noNet   atomic.Pointer[error] // why this node cannot create networks
+	tunnels *tunnel.Tunnels
+	signer  *certs.SSHSigner
+	logs    net.Listener        // connections from other nodes to replicas of volumes' logs
+	gpus    map[string][]string // see offerGPUs; set before any service starts
+	none    string              // see whyNoGuests; set before any service starts
+	hubs    net.Listener        // connections from other nodes to the multi-attach volumes that this one owns
 
 	volumeCalls, instanceCalls lateHandler
 }
@@ -117,46 +118,36 @@ func (n *Node) whyNoGuests() string {
 	return "it cannot create networks (see hive doctor)"
 }
 
-// openInstances creates the agents of networks and instances, and returns the parts to run. It returns none if the
-// node lacks the capabilities or cannot create networks.
-func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *awsd.Server) ([]worker, error) {
+// openInstances creates the agents of networks and instances, if this node can run instances.
+func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *awsd.Server) error {
 	if n.guests.none != "" {
-		return nil, nil
+		return nil
 	}
 	speaker := n.newSpeaker()
 	n.guests.speaker.Store(speaker)
-	network, err := n.openNetwork(compute, front, n.lease.announce)
+	network, err := n.openNetwork(compute, front, n.lease.SetRoutes)
 	if err != nil {
-		return nil, fmt.Errorf("networks: %w", err)
+		return fmt.Errorf("networks: %w", err)
 	}
 	var wrap []string // nothing in tests, whose program would run them again
 	if n.opts.Program != "" {
 		wrap = []string{n.opts.Program, "exec-guest"}
 	}
 	agent, err := vm.New(vm.Config{
-		Unthrottled: func() bool { return n.tuningNow().Compat.UnthrottledVolumes },
+		Unthrottled: func() bool { return n.tuning.Current().Compat.UnthrottledVolumes },
 
 		Node: n.cfg.Node, Dir: n.dir.Path("vm"), RunDir: n.cfg.RunDir(n.dir), Control: n.control,
-		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: agents{n}, Wrap: wrap, GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
+		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: n.guests.tunnels, Wrap: wrap, GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
 		Baseline: func() string { return n.tuning.Load().CPUBaseline }, Reach: network.Reach,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("instances: %w", err)
+		return fmt.Errorf("instances: %w", err)
 	}
 	n.guests.network.Store(network)
 	n.guests.agent.Store(agent)
+	n.lease.Attach(lease.Guests{Network: network, Strays: agent.Strays, Advertise: speaker.Announce})
 	n.guests.instanceCalls.set(agent.Handler())
-	targets := health.Checker{Node: n.cfg.Node, Control: n.control, Dial: network.DialVPC, Log: n.log}
-	return []worker{
-		restartable("elb-health-checks", targets.Run),
-		selfSupervised(network.Run),
-		restartable("bgp", speaker.Run),
-		selfSupervised(agent.Run),
-		selfSupervised(n.runConnect),
-		restartable("flow-logs", n.flowLogs(network).Run),
-		restartable("evacuation", n.evacuate(compute, agent)),
-		failStop(n.lease.run),
-	}, nil
+	return nil
 }
 
 // guestStatus returns this node's capacity for instances, or nil if it runs none.
@@ -178,30 +169,4 @@ func (n *Node) guestStatus(v *fsm.View) *admin.Guests {
 		out.VCPUs, out.MemoryMiB, out.Archs = self.Meta.VCPUs, self.Meta.Guests, self.Meta.Archs
 	}
 	return out
-}
-
-// ClearHost kills the guests of a stopped node, which outlive its daemon, and removes their networks. Data that the
-// guests flushed stays in the cluster.
-func ClearHost(ctx context.Context, dir string, log *slog.Logger) error {
-	cfg, err := nodedir.Dir(dir).LoadConfig()
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if err := vm.KillAll(ctx, nodedir.Dir(dir).Path("vm")); err != nil {
-		return err
-	}
-	if err := errors.Join(os.RemoveAll(cfg.RunDir(nodedir.Dir(dir))), os.RemoveAll(cfg.LeaseDir())); err != nil {
-		return err
-	}
-	if dataplane.Possible() != nil {
-		return nil // it had no networks
-	}
-	network, err := dataplane.New(dataplane.Config{Node: cfg.Node, Tag: cfg.HostTag(), Log: log})
-	if err != nil {
-		return err
-	}
-	return network.Clear(ctx)
 }

@@ -1,65 +1,66 @@
 package node
 
 import (
-	"errors"
-	"path/filepath"
+	"context"
 	"slices"
+	"time"
 
 	"hive/ebs"
 	"hive/fsm"
+	"hive/internal/metrics"
 	"hive/net/dataplane"
 	"hive/node/admin"
 	"hive/node/cluster"
-	"hive/shard"
+	"hive/node/disks"
 )
 
 // ownHealth lists the troubles of this node. It never waits for a disk.
-func (n *Node) ownHealth() admin.NodeHealth {
-	out := admin.NodeHealth{Node: n.cfg.Node, Stays: n.stayReasons()}
+func (d *daemon) ownHealth() admin.NodeHealth {
+	out := admin.NodeHealth{Node: d.cfg.Node, Stays: d.drainer.Blocked(context.Background())}
 	add := func(t admin.Trouble) { out.Troubles = append(out.Troubles, t) }
 	hangs := false
-	if store := n.blobs.store.Load(); store != nil {
+	if store := d.blobs.store.Load(); store != nil {
 		h := store.Health()
 		hangs = !h.HangsSince.IsZero()
 		if h.Total > 0 {
 			out.Disk = &admin.Disk{Total: h.Total, Free: h.Free, Reserve: h.Reserve}
 		}
-		out.Troubles = shardTroubles(h)
+		out.Troubles = disks.Troubles(h)
 	}
-	out.Troubles = append(out.Troubles, n.clockTroubles()...)
-	for _, g := range n.groups {
+	out.Troubles = append(out.Troubles, d.timesync.Troubles()...)
+	for _, g := range d.groups {
 		if err := g.Trouble(); err != nil {
 			add(admin.Trouble{Kind: admin.TroubleRaft, Group: g.id, Cause: err.Error()})
 		}
 	}
 	noSwitch := dataplane.OpenVSwitch{}.Present()
-	if out.Switch = noSwitch == nil; noSwitch != nil && n.guests.network.Load() != nil && n.tuning.Load().Switched {
+	if out.Switch = noSwitch == nil; noSwitch != nil && d.guests.network.Load() != nil && d.tuning.Load().Switched {
 		add(admin.Trouble{Kind: admin.TroubleSwitch, Cause: noSwitch.Error()})
 	}
-	if volumes := n.guests.volumes.Load(); volumes != nil {
+	if volumes := d.guests.volumes.Load(); volumes != nil {
 		for _, t := range volumes.Health() {
 			if !hangs || t.Kind != ebs.DiskHangs { // a hanging disk is already reported
-				add(volumeTrouble(n.cfg.Node, t))
+				add(volumeTrouble(d.cfg.Node, t))
 			}
 		}
 	}
-	out.Troubles = append(out.Troubles, n.addressTroubles()...)
-	out.Troubles = append(out.Troubles, n.lease.troubles()...)
-	out.BGP = n.bgpSessions()
+	out.Troubles = append(out.Troubles, d.monitor.Troubles()...)
+	out.Troubles = append(out.Troubles, d.lease.Troubles()...)
+	out.BGP = d.bgpSessions()
 	for _, s := range out.BGP {
-		if !s.Up && n.clock.Now().Sub(s.Since) > bgpPatience {
+		if !s.Up && d.clock.Now().Sub(s.Since) > bgpPatience {
 			add(admin.Trouble{Kind: admin.TroubleBGP, Since: s.Since, Cause: s.Address + ": " + s.Problem})
 		}
 	}
-	if w := n.replicas.Load(); w != nil {
+	if w := d.replicas.Load(); w != nil {
 		for _, t := range w.Troubles() {
-			if n.clock.Now().Sub(t.Since) > replicaPatience {
+			if d.clock.Now().Sub(t.Since) > replicaPatience {
 				add(admin.Trouble{Kind: admin.TroubleReplica, Since: t.Since, Cause: string(t.Bucket) + " to " + string(t.To) + ": " + t.Cause})
 			}
 		}
 	}
-	out.Troubles = append(out.Troubles, n.workerTroubles()...)
-	out.Troubles = append(out.Troubles, n.bareTroubles()...)
+	out.Troubles = append(out.Troubles, d.workerTroubles()...)
+	out.Troubles = append(out.Troubles, d.bareTroubles()...)
 	return out
 }
 
@@ -81,45 +82,6 @@ func (n *Node) bareTroubles() (out []admin.Trouble) {
 	return out
 }
 
-// shardTroubles returns the troubles of the disk and of its shards.
-func shardTroubles(h shard.Health) (out []admin.Trouble) {
-	switch {
-	case !h.HangsSince.IsZero():
-		out = append(out, admin.Trouble{Kind: admin.TroubleDiskHangs, Since: h.HangsSince})
-	case errors.Is(h.Refuses, shard.ErrDiskFull):
-		out = append(out, admin.Trouble{Kind: admin.TroubleDiskFull, Cause: h.Refuses.Error()})
-	case h.Refuses != nil:
-		out = append(out, admin.Trouble{Kind: admin.TroubleDisk, Cause: h.Refuses.Error()})
-	}
-	for _, d := range h.Disks {
-		t := admin.Trouble{Disk: filepath.Dir(d.Dir)}
-		switch {
-		case d.Lost != nil:
-			t.Kind, t.Cause = admin.TroubleDiskLost, d.Lost.Error()
-		case h.Refuses != nil: // told of the whole node
-			continue
-		case !d.HangsSince.IsZero():
-			t.Kind, t.Since = admin.TroubleDiskHangs, d.HangsSince
-		case d.Refuses != nil && !errors.Is(d.Refuses, shard.ErrDiskFull): // the others take the new shards of a full disk
-			t.Kind, t.Cause = admin.TroubleDisk, d.Refuses.Error()
-		default:
-			continue
-		}
-		out = append(out, t)
-	}
-	if h.Repairing != "" {
-		t := admin.Trouble{Kind: admin.TroubleRepair, Cause: h.Repairing}
-		if h.Repair.Running {
-			t.Since, t.Count, t.Total = h.Repair.Began, h.Repair.Done, h.Repair.Total
-		}
-		out = append(out, t)
-	}
-	if h.Unmendable > 0 {
-		out = append(out, admin.Trouble{Kind: admin.TroubleLost, Count: int64(h.Unmendable)})
-	}
-	return out
-}
-
 // volumeKinds maps the volumes' troubles to the kinds that operators see.
 var volumeKinds = map[ebs.TroubleKind]string{
 	ebs.WritesWait: admin.TroubleWritesWait, ebs.FlushesWait: admin.TroubleFlushesWait, ebs.DiskHangs: admin.TroubleDiskHangs,
@@ -132,4 +94,43 @@ func volumeTrouble(self fsm.NodeID, t ebs.VolumeTrouble) admin.Trouble {
 		out.Copy = t.Node
 	}
 	return out
+}
+
+func (n *Node) tellClock(p *metrics.Page) {
+	jump, _ := n.clock.Held()
+	p.Set("hive_clock_skew_seconds", n.clock.Skew().Seconds())
+	p.Flag("hive_clock_expiry_held", jump != 0)
+}
+
+const (
+	// panicReported is how long the status shows a worker's last panic. The slowest worker runs once an hour.
+	panicReported = 90 * time.Minute
+	// maxQuarantinedListed bounds the size of the status.
+	maxQuarantinedListed = 100
+)
+
+// workerTroubles lists the quarantined resources and the workers that have panicked recently.
+func (n *Node) workerTroubles() (out []admin.Trouble) {
+	report := n.workers.Report()
+	for _, q := range report.Quarantined[:min(len(report.Quarantined), maxQuarantinedListed)] {
+		out = append(out, admin.Trouble{
+			Kind: admin.TroubleQuarantine, Resource: q.Kind + " " + q.ID, Since: q.Since, Cause: q.Cause,
+			Total: int64(len(report.Quarantined)),
+		})
+	}
+	for _, f := range report.Failures {
+		if time.Since(f.Last) < panicReported {
+			out = append(out, admin.Trouble{
+				Kind: admin.TroublePanic, Worker: f.Worker, Since: f.Last, Count: f.Count, Cause: f.Cause,
+			})
+		}
+	}
+	return out
+}
+
+// tellWorkers adds the supervisor's metrics.
+func (n *Node) tellWorkers(p *metrics.Page) {
+	report := n.workers.Report()
+	p.Set("hive_worker_panics_total", float64(report.Panics))
+	p.Set("hive_quarantined_resources", float64(len(report.Quarantined)))
 }

@@ -20,8 +20,8 @@ import (
 
 	"hive/fsm"
 	"hive/internal/awscall"
-	"hive/node"
 	"hive/node/admin"
+	"hive/node/bootstrap"
 	"hive/node/cluster"
 	"hive/node/nodedir"
 	"hive/node/testcluster"
@@ -167,7 +167,7 @@ func TestANewCAReplacesAllCertificatesAndTheOldOneOpensNothing(t *testing.T) {
 	if file(t, last, "node.pem") == cert {
 		t.Error("the certificate is the same")
 	}
-	_, err := node.Join(t.Context(), node.JoinOptions{
+	_, err := bootstrap.Join(t.Context(), bootstrap.JoinOptions{
 		Dir: filepath.Join(t.TempDir(), "late"), Name: "late", Region: testcluster.Region, Zone: testcluster.Zone, Host: first.IP, Token: c.Init.Token, Bind: "127.0.0.1",
 	})
 	if err == nil || !strings.Contains(err.Error(), "create a new token") {

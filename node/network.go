@@ -28,7 +28,7 @@ import (
 // openNetwork creates the data plane with its metadata service and its ports for the AWS API. announce learns which public addresses the node has.
 func (n *Node) openNetwork(compute *ec2.Service, front *awsd.Server, announce func([]netip.Prefix)) (*dataplane.Dataplane, error) {
 	metadata, err := imds.New(imds.Config{
-		Source: imds.Records{Control: n.control}, Keys: n.metadataKeys, Signer: n.signer, KeySigner: n.keySigner, ZoneID: compute.ZoneID,
+		Source: imds.Records{Control: n.control}, Keys: n.metadataKeys, Signer: n.signer, KeySigner: n.guests.signer.KeySigner, ZoneID: compute.ZoneID,
 		Credentials: roleCredentials(n.who.tokens), Clock: n.clock.Now, Log: n.log,
 	})
 	if err != nil {
@@ -38,7 +38,7 @@ func (n *Node) openNetwork(compute *ec2.Service, front *awsd.Server, announce fu
 		Node: n.cfg.Node, Tag: n.cfg.HostTag(), Control: n.control, Underlay: n.underlay,
 		Metadata: metadata, API: guestAPI{n, front}, Resolvers: dns.System("/etc/resolv.conf"), Log: n.log,
 		Clock:       n.clock.Now,
-		Configured:  n.tuned,
+		Configured:  n.tuning.Loaded(),
 		Announce:    announce,
 		Reachable:   func() []netip.Prefix { return n.tuning.Load().Reachable },
 		Encryption:  &dataplane.Encryption{Secret: n.sealSecret, On: func() bool { return n.tuning.Load().Encrypted }, Ready: n.tellEncrypts},

@@ -15,21 +15,22 @@ import (
 	"hive/fsm"
 	"hive/node/admin"
 	"hive/node/internal/httpjson"
+	"hive/node/support"
 )
 
 // instruments implements operator.Instruments. It asks the other nodes over the cluster port, below /observe/.
-type instruments struct{ n *Node }
+type instruments struct{ d *daemon }
 
 // observeMax limits the answer of one node, in bytes.
 const observeMax = 16 << 20
 
 // Observe returns what a node measures, with the slow requests since a time.
 func (i instruments) Observe(ctx context.Context, node fsm.NodeID, back time.Duration) admin.Observed {
-	if node == i.n.cfg.Node {
-		return i.n.observed(back)
+	if node == i.d.cfg.Node {
+		return i.d.observed(back)
 	}
 	out := admin.Observed{Node: node}
-	if err := i.n.observe(ctx, node, "all?seconds="+strconv.Itoa(int(back.Seconds())), nil, &out); err != nil {
+	if err := i.d.observe(ctx, node, "all?seconds="+strconv.Itoa(int(back.Seconds())), nil, &out); err != nil {
 		out.Error = err.Error()
 	}
 	return out
@@ -37,11 +38,11 @@ func (i instruments) Observe(ctx context.Context, node fsm.NodeID, back time.Dur
 
 // LogLevel tells the level of a node's log, and changes it before if ch has one.
 func (i instruments) LogLevel(ctx context.Context, node fsm.NodeID, ch admin.LogLevelChange) admin.LogLevel {
-	if node == i.n.cfg.Node {
-		return i.n.logLevelOf(ch)
+	if node == i.d.cfg.Node {
+		return i.d.logLevel.Change(ch)
 	}
 	out := admin.LogLevel{Node: node}
-	if err := i.n.observe(ctx, node, "log-level", ch, &out); err != nil {
+	if err := i.d.observe(ctx, node, "log-level", ch, &out); err != nil {
 		out.Error = err.Error()
 	}
 	return out
@@ -97,7 +98,7 @@ func (n *Node) observeRaw(ctx context.Context, node fsm.NodeID, what string, in 
 }
 
 // serveObserve answers the other nodes.
-func (n *Node) serveObserve(w http.ResponseWriter, r *http.Request) {
+func (d *daemon) serveObserve(w http.ResponseWriter, r *http.Request) {
 	switch r.PathValue("what") {
 	case "all":
 		seconds, err := strconv.Atoi(r.URL.Query().Get("seconds"))
@@ -105,17 +106,63 @@ func (n *Node) serveObserve(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		httpjson.Write(w, n.log, n.observed(time.Duration(seconds)*time.Second))
+		httpjson.Write(w, d.log, d.observed(time.Duration(seconds)*time.Second))
 	case "files":
-		httpjson.Write(w, n.log, n.files(r.Context()))
+		httpjson.Write(w, d.log, d.files(r.Context()))
 	case "log-level":
 		var ch admin.LogLevelChange
 		if err := json.NewDecoder(r.Body).Decode(&ch); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		httpjson.Write(w, n.log, n.logLevelOf(ch))
+		httpjson.Write(w, d.log, d.logLevel.Change(ch))
 	default:
 		http.NotFound(w, r)
 	}
+}
+
+// Files returns what a node says about itself for people who look for a fault.
+func (i instruments) Files(ctx context.Context, node fsm.NodeID) admin.NodeFiles {
+	if node == i.d.cfg.Node {
+		return i.d.files(ctx)
+	}
+	out := admin.NodeFiles{Node: node}
+	if err := i.d.observe(ctx, node, "files", nil, &out); err != nil {
+		out.Error = err.Error()
+	}
+	return out
+}
+
+// files collects this node's part of a support bundle.
+func (d *daemon) files(ctx context.Context) admin.NodeFiles {
+	return support.Collect(d.workers.Context(ctx), d.dir, d.cfg, support.Sources{
+		"status.json": func(ctx context.Context) ([]byte, error) {
+			s, err := d.operator.Status(ctx, false)
+			s.Nodes = []admin.NodeHealth{d.ownHealth()}
+			return indented(s, err)
+		},
+		"settings.json": func(ctx context.Context) ([]byte, error) { return indented(d.operator.Settings(ctx)) },
+		"node.json":     func(context.Context) ([]byte, error) { return indented(d.cfg, nil) },
+		"metrics.txt": func(context.Context) ([]byte, error) {
+			var out bytes.Buffer
+			_, err := d.page(time.Now()).WriteTo(&out)
+			return out.Bytes(), err
+		},
+		"slow.json": func(context.Context) ([]byte, error) {
+			return indented(d.requests.Slow.Since(time.Now().Add(-time.Hour)), nil)
+		},
+		"log.txt": func(context.Context) ([]byte, error) {
+			if d.opts.LogEnd == nil {
+				return nil, errors.New("the log is not kept")
+			}
+			return d.opts.LogEnd()
+		},
+	})
+}
+
+func indented(v any, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	return json.MarshalIndent(v, "", "  ")
 }

@@ -7,37 +7,26 @@ import (
 	"net/http"
 
 	"hive/fsm"
-	"hive/gossip"
 	"hive/node/admin"
 	"hive/node/internal/httpjson"
 )
 
 // peers implements operator.Nodes. It asks all of the cluster's nodes, including this one.
-type peers struct{ n *Node }
+type peers struct{ d *daemon }
 
 // Alive tells whether gossip considers a node alive.
-func (p peers) Alive(node fsm.NodeID) bool { return p.n.alive(node) }
+func (p peers) Alive(node fsm.NodeID) bool { return p.d.alive(node) }
 
 // Seen returns the state of a node in gossip.
-func (p peers) Seen(node fsm.NodeID) string {
-	m, ok := p.n.gossip.Member(node)
-	switch {
-	case node == p.n.cfg.Node:
-		return string(gossip.Alive)
-	case !ok:
-		return "unknown" // gossip has never heard of it
-	default:
-		return string(m.State)
-	}
-}
+func (p peers) Seen(node fsm.NodeID) string { return p.d.gossipState(node) }
 
 // Health returns the health that a node reports.
 func (p peers) Health(ctx context.Context, node fsm.NodeID) admin.NodeHealth {
-	if node == p.n.cfg.Node {
-		return p.n.ownHealth()
+	if node == p.d.cfg.Node {
+		return p.d.ownHealth()
 	}
 	out := admin.NodeHealth{Node: node}
-	if err := httpjson.Get(ctx, p.n.port.Client(), "https://"+string(node)+"/health", &out); err != nil {
+	if err := httpjson.Get(ctx, p.d.port.Client(), "https://"+string(node)+"/health", &out); err != nil {
 		out.Error = err.Error()
 	}
 	return out
@@ -48,7 +37,7 @@ func (p peers) Peer(ctx context.Context, id fsm.GroupID, node fsm.NodeID) admin.
 	ctx, cancel := context.WithTimeout(ctx, httpjson.Timeout)
 	defer cancel()
 	out := admin.Peer{Node: node, State: "unreachable"}
-	g, err := p.n.groupOf(id)
+	g, err := p.d.groupOf(id)
 	if err != nil {
 		out.Error = err.Error()
 		return out
@@ -64,11 +53,11 @@ func (p peers) Peer(ctx context.Context, id fsm.GroupID, node fsm.NodeID) admin.
 
 // Digest returns the digest of a group's state on one node.
 func (p peers) Digest(ctx context.Context, id fsm.GroupID, node fsm.NodeID) admin.Digest {
-	if node == p.n.cfg.Node {
-		return p.n.ownDigest(ctx, id)
+	if node == p.d.cfg.Node {
+		return p.d.ownDigest(ctx, id)
 	}
 	out := admin.Digest{Group: id, Node: node}
-	if err := httpjson.Get(ctx, p.n.port.Client(), fmt.Sprintf("https://%s/digest/%s", node, id), &out); err != nil {
+	if err := httpjson.Get(ctx, p.d.port.Client(), fmt.Sprintf("https://%s/digest/%s", node, id), &out); err != nil {
 		out.Error = err.Error()
 	}
 	return out
@@ -98,10 +87,34 @@ func (n *Node) groupOf(id fsm.GroupID) (*group, error) {
 }
 
 // Handlers for such calls by other nodes.
-func (n *Node) serveHealth(w http.ResponseWriter, _ *http.Request) {
-	httpjson.Write(w, n.log, n.ownHealth())
+func (d *daemon) serveHealth(w http.ResponseWriter, _ *http.Request) {
+	httpjson.Write(w, d.log, d.ownHealth())
 }
 
 func (n *Node) serveDigest(w http.ResponseWriter, r *http.Request) {
 	httpjson.Write(w, n.log, n.ownDigest(r.Context(), fsm.GroupID(r.PathValue("group"))))
+}
+
+// Program returns what a node runs, and what is installed there.
+func (p peers) Program(ctx context.Context, node fsm.NodeID) admin.Program {
+	if node == p.d.cfg.Node {
+		return p.d.restarter.Versions(ctx)
+	}
+	out := admin.Program{Node: node}
+	err := httpjson.Get(ctx, p.d.port.Client(), "https://"+string(node)+"/program", &out)
+	if httpjson.HasStatus(err, http.StatusNotFound) {
+		out.Old = true
+	}
+	if err != nil {
+		out.Error = err.Error()
+	}
+	return out
+}
+
+// Restart has a node begin again with the installed program.
+func (p peers) Restart(ctx context.Context, node fsm.NodeID) error {
+	if node == p.d.cfg.Node {
+		return p.d.restarter.CheckAndRestart(ctx)
+	}
+	return httpjson.Post(ctx, p.d.port.Client(), "https://"+string(node)+"/restart", struct{}{}, nil)
 }

@@ -10,19 +10,21 @@ import (
 	"hive/internal/trace"
 	"hive/node/cluster"
 	"hive/node/peer"
+	"hive/node/tunnel"
 )
 
 // listen opens the cluster port. Connections wait until its stage runs.
 func (n *Node) listen() error {
 	var err error
 	n.port, err = peer.Listen(net.JoinHostPort(n.cfg.Bind, cluster.Port), peer.Config{
-		Identity: n.identity, Admit: n.admit, Resolve: n.resolve, Log: n.log, Around: trace.Transport,
+		Identity: n.identity.Identity, Admit: n.admit, Resolve: n.resolve, Log: n.log, Around: trace.Transport,
 		Public: []string{cluster.JoinPath, cluster.RosterPath}, ExpiryClock: n.clock.Expiry,
 	})
 	if err != nil {
 		return err
 	}
-	n.guests.connects, n.guests.logs = n.port.Stream(protoConnect), n.port.Stream(ebs.Proto)
+	n.guests.tunnels = tunnel.New(tunnel.Config{Node: n.cfg.Node, Port: n.port, Local: n.guests.enter})
+	n.guests.logs = n.port.Stream(ebs.Proto)
 	n.guests.hubs = n.port.Stream(ebs.HubProto)
 	return nil
 }
@@ -69,35 +71,31 @@ func (n *Node) resolve(node fsm.NodeID) (addr string, ok bool) {
 }
 
 // peerHandler returns the HTTP API between nodes. Each package has its own path.
-func (n *Node) peerHandler() http.Handler {
+func (d *daemon) peerHandler() http.Handler {
 	mux := http.NewServeMux()
-	door := &cluster.Door{Registry: n.registry, Sealer: n.box, SealKeys: n.box.Keys}
+	door := &cluster.Door{Registry: d.registry, Sealer: d.box, SealKeys: d.box.Keys}
 	mux.Handle("POST "+cluster.JoinPath, door)
 	mux.HandleFunc("POST "+cluster.RejoinPath, door.ServeRoster)
-	mux.HandleFunc("GET "+cluster.RosterPath, n.serveRoster)
-	for _, g := range n.groups {
+	for _, g := range d.groups {
 		mux.Handle("/raft/"+string(g.id)+"/", g.Handler())
 	}
-	mux.Handle("/shard/", http.HandlerFunc(n.blobs.ServeHTTP))
-	mux.Handle("/volume/", &n.guests.volumeCalls)
-	mux.Handle("/instance/", &n.guests.instanceCalls)
-	mux.HandleFunc("POST /leases", n.lease.witness.serveGrants)
-	mux.HandleFunc("GET /leases/{node}", n.lease.witness.serveApplied)
-	mux.HandleFunc("GET /cpu-baseline/{name}", n.serveBaseline)
-	mux.Handle("/points/", n.watch.points)
-	mux.HandleFunc("GET /digest/{group}", n.serveDigest)
-	mux.HandleFunc("GET /health", n.serveHealth)
-	mux.HandleFunc("GET /clock", n.serveClock)
-	mux.HandleFunc("GET /keys", n.serveKeys)
-	mux.HandleFunc("GET /keys/seal", n.serveSealKeys)
-	mux.HandleFunc("POST /observe/{what}", n.serveObserve)
-	mux.HandleFunc("GET /program", n.serveProgram)
-	mux.HandleFunc("GET /era", n.serveEra)
-	mux.HandleFunc("GET /recovery", n.serveLogEnds)
-	mux.HandleFunc("POST /recovery", n.takeOrder)
-	mux.HandleFunc("POST /restart", n.serveAgain)
-	mux.HandleFunc("POST /hold", n.serveHold)
-	mux.HandleFunc("DELETE /hold", n.serveHold)
-	mux.HandleFunc("POST /savelog", n.serveSaveLog)
+	mux.Handle("/shard/", http.HandlerFunc(d.blobs.ServeHTTP))
+	mux.Handle("/volume/", &d.guests.volumeCalls)
+	mux.Handle("/instance/", &d.guests.instanceCalls)
+	mux.HandleFunc("GET /cpu-baseline/{name}", d.serveBaseline)
+	mux.Handle("/points/", d.watch.points)
+	mux.HandleFunc("GET /digest/{group}", d.serveDigest)
+	mux.HandleFunc("GET /health", d.serveHealth)
+	mux.HandleFunc("POST /observe/{what}", d.serveObserve)
+	d.monitor.Register(mux)
+	d.timesync.Register(mux)
+	d.rotator.Register(mux)
+	d.recovery.Register(mux)
+	d.restarter.Register(mux)
+	d.backups.Register(mux)
+	d.lease.Witness.Register(mux)
 	return mux
 }
+
+// keepsShards tells whether a node is alive and a member. A removed node may still run and take part in gossip.
+func (n *Node) keepsShards(node fsm.NodeID) bool { return n.alive(node) && n.admit(node) }

@@ -2,11 +2,14 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"hive/fsm"
+	"hive/internal/supervise"
+	"hive/node/cluster"
 )
 
 // cutOffAfter is how long a group may lack a leader before this node considers itself cut off. Then it fails the
@@ -93,7 +96,7 @@ func (n *Node) followLeaders(ctx context.Context) error {
 	for i, g := range n.groups {
 		parts[i] = g.followLeader
 	}
-	return together(parts...)(ctx)
+	return supervise.All(ctx, parts...)
 }
 
 // ready returns an error while a group lacks a leader or the system clock is wrong.
@@ -103,7 +106,7 @@ func (n *Node) ready() error {
 			return fmt.Errorf("group %s: %w", g.id, err)
 		}
 	}
-	return n.checkSkew()
+	return n.timesync.CheckSkew()
 }
 
 // hopeful is a group for services that answer requests. Its calls fail once the group has lacked a leader for
@@ -120,4 +123,31 @@ func (g hopeful) ReadIndex(ctx context.Context) error {
 	ctx, end := g.hope.within(ctx)
 	defer end()
 	return g.group.ReadIndex(ctx)
+}
+
+// runsSchedules reports whether this node is the one to do the work that is due by the calendar.
+func (n *Node) runsSchedules() bool { return n.control.IsLeader() && n.clock.Steady() }
+
+// recordLeaders records which groups this node leads, so that each change of leadership becomes an event.
+func (n *Node) recordLeaders(ctx context.Context) (failures error) {
+	for _, g := range n.groups {
+		now, leads := g.Leads()
+		if !leads {
+			continue
+		}
+		known, term := fsm.NodeID(""), uint64(0)
+		err := n.control.View(func(v *fsm.View) error { known, term = fsm.LeaderKnown(v, g.id); return nil })
+		if err != nil { // the state may be under reconstruction
+			n.log.Debug("cannot read the recorded leader", "group", g.id, "err", err)
+			continue
+		}
+		if known == n.cfg.Node || term >= now {
+			continue
+		}
+		err = cluster.Propose(ctx, n.control, &fsm.RecordLeader{Group: g.id, Node: n.cfg.Node, Term: now})
+		if err != nil && !errors.Is(err, fsm.ErrConflict) {
+			failures = errors.Join(failures, fmt.Errorf("group %s: %w", g.id, err))
+		}
+	}
+	return failures
 }

@@ -14,6 +14,8 @@ import (
 	"hive/fsm"
 	"hive/node"
 	"hive/node/admin"
+	"hive/node/bootstrap"
+	"hive/node/membership"
 	"hive/node/nodedir"
 	"hive/node/testcluster"
 	"hive/vm/qemu"
@@ -33,7 +35,7 @@ func refusesToStart(t *testing.T, dir, reason string) {
 	ctx, cancel := context.WithTimeout(t.Context(), testcluster.Patience)
 	defer cancel()
 	err := node.Run(ctx, node.Options{Dir: dir, Log: slog.New(slog.DiscardHandler), Ready: cancel})
-	if !errors.Is(err, node.ErrEvicted) || !strings.Contains(err.Error(), reason) {
+	if !errors.Is(err, membership.ErrEvicted) || !strings.Contains(err.Error(), reason) {
 		t.Fatalf("%s starts: %v", dir, err)
 	}
 }
@@ -119,21 +121,21 @@ func TestARemovedNodeStopsAndCanJoinAgain(t *testing.T) {
 	c := testcluster.Start(t, 3)
 	c.AwaitVoters(t)
 	first, removed := c.Nodes[0], c.Nodes[2]
-	again := node.JoinOptions{
+	again := bootstrap.JoinOptions{
 		Dir: removed.Dir, Name: removed.Name, Region: testcluster.Region, Zone: testcluster.Zone, Host: first.IP,
 		Token: c.Init.Token, Bind: removed.IP,
 	}
-	if joined, err := node.Join(t.Context(), again); err != nil || !joined.Resumed {
+	if joined, err := bootstrap.Join(t.Context(), again); err != nil || !joined.Resumed {
 		t.Fatalf("the same join on a member: %+v, %v", joined, err)
 	}
-	other, err := node.Init(node.InitOptions{
+	other, err := bootstrap.Init(bootstrap.InitOptions{
 		Dir: t.TempDir(), Name: "other", Region: testcluster.Region, Zone: testcluster.Zone, Nodes: 2, Bind: first.IP,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	again.Token = other.Token
-	if _, err := node.Join(t.Context(), again); !errors.Is(err, nodedir.ErrUsed) {
+	if _, err := bootstrap.Join(t.Context(), again); !errors.Is(err, nodedir.ErrUsed) {
 		t.Fatalf("a join with the token of another cluster: %v", err)
 	}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -19,11 +20,24 @@ import (
 	"hive/internal/seal"
 	"hive/internal/supervise"
 	"hive/internal/trace"
+	"hive/node/backup"
+	"hive/node/certs"
 	"hive/node/cluster"
 	"hive/node/console"
+	"hive/node/disks"
+	"hive/node/drain"
+	"hive/node/lease"
+	"hive/node/membership"
 	"hive/node/nodedir"
 	"hive/node/operator"
 	"hive/node/peer"
+	"hive/node/placement"
+	"hive/node/recovery"
+	"hive/node/rotation"
+	"hive/node/settings"
+	"hive/node/support"
+	"hive/node/timesync"
+	"hive/node/upgrade"
 	"hive/s3"
 	"hive/s3/replicate"
 	"hive/service/autoscaling"
@@ -45,7 +59,7 @@ type Options struct {
 	Level           *slog.LevelVar         // of Log; nil: it cannot be changed
 	LogEnd          func() ([]byte, error) // the end of Log; nil: it is not kept
 	Ready           func()                 // called once the services run; may be nil
-	Program         string                 // the file that this process runs, for Run's ErrAgain and for guests; "" if it is not hive
+	Program         string                 // the file that this process runs, for Run's ErrRestart and for guests; "" if it is not hive
 
 	// Services are served in addition to Hive's own. Tests use them.
 	Services []awsd.Service
@@ -53,113 +67,117 @@ type Options struct {
 	SystemClock func() time.Time
 }
 
+// stopTimeout limits how long each top-level worker may take to stop.
+const stopTimeout = 20 * time.Second
+
 // Run is the daemon. It returns after ctx has ended and everything is closed, or when the node cannot continue.
-//
-// A node starts in three steps. It opens its directory, its ports and its groups (open). It runs the stages below,
-// which wait for each other where necessary. The last stage waits until the cluster has formed, and then starts the
-// services of the node's capabilities (runServices). A node stops in reverse order: each stage ends once all later
-// ones have ended (runStages).
 func Run(ctx context.Context, opts Options) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	n := &Node{dir: nodedir.Dir(opts.Dir), opts: opts, log: opts.Log, stop: stop, began: time.Now(), disks: disks{leave: make(chan struct{}, 1)}}
-	n.workers = supervise.New(n.log)
-	ctx = n.workers.Context(ctx)
-	if err := n.open(ctx); err != nil {
-		return errors.Join(err, n.close())
+	d := &daemon{Node: &Node{dir: nodedir.Dir(opts.Dir), opts: opts, log: opts.Log, began: time.Now()}, stop: stop}
+	d.guard = membership.NewGuard(membership.GuardConfig{Dir: d.dir, Peers: opts.Peers, Stop: stop, Log: d.log})
+	d.workers = supervise.New(d.log)
+	ctx = d.workers.Context(ctx)
+	if err := d.open(ctx); err != nil {
+		return errors.Join(err, d.close())
 	}
-	n.log.Info("node", "id", n.cfg.Node, "cluster", n.cfg.ClusterID, "version", cluster.Version, "dir", opts.Dir)
-	err := runStages(ctx, n.log, []stage{
-		// Everything else communicates through the port, so it ends last.
-		{"cluster port", func(ctx context.Context) error { return n.port.Run(ctx, n.traces.Handler(n.peerHandler())) }},
-		// Every later stage may propose, so Raft ends after them.
-		{"raft", n.runGroups},
-		// Gossip announces the node's departure while Raft still runs, so that the other nodes learn of it in time.
-		{"gossip", func(ctx context.Context) error { return n.gossip.Run(ctx, n.seeds) }},
-		// From here on, an operator can query the status, even before the cluster has formed.
-		{"admin socket", n.serveAdmin},
-		{"membership", n.runMembership},
-		{"services", n.runServices},
-		{"systemd", n.runSupervised},
-	})
-	if err = errors.Join(err, n.close()); err == nil && n.beginsAgain.Load() {
-		return ErrAgain
+	d.log.Info("node", "id", d.cfg.Node, "cluster", d.cfg.ClusterID, "version", cluster.Version, "dir", opts.Dir)
+	err := runInOrder(ctx, d.log, stopTimeout, d.workerTable())
+	if err = errors.Join(err, d.close()); err == nil && d.restarter.Requested() {
+		return ErrRestart
 	}
 	return err
 }
 
-// open prepares everything that the stages run. Each step depends on the steps before it.
-func (n *Node) open(ctx context.Context) error {
-	for _, step := range []func() error{
-		n.lock, n.openClock, n.loadIdentity, n.followAddress, func() error { return n.checkStanding(ctx) },
-		n.listen, n.beginEra, n.openGroups, func() error { return n.openGossip(ctx) },
-	} {
+// open prepares everything that the workers run. Each step depends on the steps before it.
+func (d *daemon) open(ctx context.Context) (err error) {
+	if d.unlock, err = d.dir.Lock(); err != nil {
+		return err
+	}
+	d.clock = timesync.OpenClock(d.dir, d.opts.SystemClock, d.log)
+	if err := d.loadIdentity(); err != nil {
+		return err
+	}
+	formerAddress, err := membership.ResolveAddress(d.dir, &d.cfg, d.opts.Advertise != "", d.log)
+	if err != nil {
+		return err
+	}
+	if err := d.guard.CheckPeers(ctx, d.cfg); err != nil {
+		return err
+	}
+	for _, step := range []func() error{d.listen, d.openGroups, func() error { return d.openGossip(ctx) }} {
 		if err := step(); err != nil {
 			return err
 		}
 	}
-	// These depend on the control group only.
-	n.registry = &cluster.Registry{Group: n.control, Sealer: n.box, Clock: n.clock.Now}
-	n.keys = keystore.New(keystore.Config{Group: n.control, Sealer: n.box, Clock: n.clock.Now, Rand: rand.Reader})
-	n.kms = kms.New(kms.Config{
-		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Keys: n.keys, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log, ReadPolicy: access.ReadKeyPolicy,
-		MayPutPolicy: n.mayPutKeyPolicy,
+	d.keys = keystore.New(keystore.Config{Group: d.control, Sealer: d.box, Clock: d.clock.Now, Rand: rand.Reader})
+	d.kms = kms.New(kms.Config{
+		Region: d.cfg.Region, Control: everywhere{hopeful{d.control}}, Keys: d.keys, Clock: d.clock.Now, ExpiryClock: d.clock.Expiry, Rand: rand.Reader, Log: d.log, ReadPolicy: access.ReadKeyPolicy,
+		MayPutPolicy: d.mayPutKeyPolicy,
 	})
-	n.traces = trace.NewRecorder(string(n.cfg.Node), cluster.Version, n.log)
-	n.tuning.Store(&cluster.Tuning{})
-	n.tuned = make(chan struct{})
-	n.saver = newLogSaver(n)
-	n.who, n.trail = n.newIdentity(), n.newTrail()
-	n.watch = n.newWatching()
-	n.balancing = n.newBalancing()
-	n.scaling = n.newScaling()
-	n.lifecycles = n.newLifecycles()
-	n.lease = newHostLease(n)
-	n.operators = n.newOperators()
-	n.operator = n.operators.As(operator.Identity{Name: "operator", From: "admin socket"})
+	d.traces = trace.NewRecorder(string(d.cfg.Node), cluster.Version, d.log)
+	d.newClusterComponents(formerAddress)
+	d.newDataComponents()
+	d.who, d.trail = d.newIdentity(), d.newTrail()
+	d.watch = d.newWatching()
+	d.balancing = d.newBalancing()
+	d.scaling = d.newScaling()
+	d.lifecycles = d.newLifecycles()
+	d.operators = d.newOperators()
+	d.operator = d.operators.As(operator.Identity{Name: "operator", From: "admin socket"})
 	return nil
 }
 
-// close closes the groups and releases the lock, even if open has failed halfway. The stages of the port and of
+// close closes the groups and releases the lock, even if open has failed halfway. The workers of the port and of
 // gossip close those.
-func (n *Node) close() error {
-	errs := []error{n.clearEvicted()}
-	for _, g := range n.groups {
+func (d *daemon) close() error {
+	errs := []error{d.clearEvicted()}
+	for _, g := range d.groups {
 		errs = append(errs, g.Close())
 	}
-	if n.unlock != nil {
-		errs = append(errs, n.unlock())
+	if d.unlock != nil {
+		errs = append(errs, d.unlock())
 	}
 	return errors.Join(errs...)
 }
 
-// Node is a running node. Its fields are in the order in which they are opened.
+// daemon owns a Node's lifecycle, and the components that only operators and other nodes reach.
+type daemon struct {
+	*Node
+	stop   context.CancelFunc // ends the node as a signal would
+	unlock func() error
+
+	registry  *cluster.Registry
+	guard     *membership.Guard
+	monitor   *membership.Monitor
+	renewer   *certs.Renewer
+	rotator   *rotation.Rotator
+	recovery  *recovery.Coordinator
+	restarter *upgrade.Restarter
+	barrier   backup.Barrier
+	backups   *backup.Manager
+	disks     *disks.Manager
+	drainer   *drain.Drainer
+	logLevel  *support.LogLevel
+	web       struct { // the web console
+		server  atomic.Pointer[console.Server]
+		trouble atomic.Pointer[error] // why there is none
+	}
+}
+
+// Node has what the services are built from.
 type Node struct {
-	dir  nodedir.Dir
-	opts Options
-	log  *slog.Logger
-	stop context.CancelFunc // ends the node as a signal would
-
-	workers     *supervise.Supervisor
-	began       time.Time
-	beginsAgain atomic.Bool // see again
-
-	tuned     chan struct{} // closed once tuning has the cluster's settings
-	tunedOnce sync.Once
+	dir     nodedir.Dir
+	opts    Options
+	log     *slog.Logger
+	workers *supervise.Supervisor
+	began   time.Time
 
 	// The directory.
-	unlock   func() error
 	clock    *clock.Clock
 	cfg      nodedir.Config
 	box      *seal.Box
-	ca       atomic.Pointer[[]byte] // see trusted
-	identity *peer.Identity
-	certify  sync.Mutex // held while the certificate is renewed
-
-	// The node's place in the cluster.
-	standing      standing
-	search        peerSearch
-	formerAddress string // see followAddress
+	identity *certs.Store
 
 	// The cluster.
 	port       *peer.Port
@@ -168,30 +186,23 @@ type Node struct {
 	members    fsm.Kept[[]fsm.Member] // of control
 	index      []*group
 	gossip     *gossip.Gossip
-	announcing sync.Mutex // held while this node changes what gossip tells of it
-	registry   *cluster.Registry
+	announcing sync.Mutex // held while this node changes its gossip metadata
+	gate       upgrade.Gate
+	tuning     *settings.Cache
+	timesync   *timesync.Syncer
+	shards     *placement.Shards
+	logs       *placement.Logs
 	keys       *keystore.Store
 	kms        *kms.Service
-	epoch      atomic.Uint64 // of the settings that this node has written
-	knownLevel atomic.Int64  // the cluster's level as last read; see reached
-	tuning     atomic.Pointer[cluster.Tuning]
 	traces     *trace.Recorder
-	heldKeys   heldKeys
-	disks      disks
-	logs       logHosts
-	leaving    evacuation
 	who        *identity
 	trail      *cloudtrail.Trail
 	watch      watching
 	scaling    *autoscaling.Service
 	lifecycles *dlm.Service
-	sshSigner  sshSigner
 	balancing  *elb.Service
 	operators  *operator.Service
 	operator   *operator.Operator // the operator as which clients of the admin socket act
-	saving     sync.Mutex         // held while this node writes a backup
-	saver      *logSaver          // sends the log to the place of the backups
-	held       hold               // keeps changes back while a backup reads the states
 
 	// The services, while they run.
 	serving   services
@@ -200,16 +211,28 @@ type Node struct {
 	replicas  atomic.Pointer[replicate.Worker]
 	compute   atomic.Pointer[ec2.Service]
 	guests    guests
-	lease     *hostLease
+	lease     *lease.Host
 	events    eventBridge
 	notify    notifications
 	requests  metrics.Requests // to the AWS ports
-	level     logLevel
 	meters    struct{ raft, objects, volumes metrics.Disk }
 	awsAsRoot lateHandler            // the AWS API for clients of the admin socket
 	alsoAt    atomic.Pointer[string] // the other address of the AWS API, if there is one
-	web       struct {               // the web console
-		server  atomic.Pointer[console.Server]
-		trouble atomic.Pointer[error] // why there is none
-	}
 }
+
+// clearEvicted kills the guests of an evicted node and removes their networks and public addresses. Guests outlive the
+// daemon, and the cluster runs these instances elsewhere.
+func (d *daemon) clearEvicted() error {
+	if !d.guard.Evicted() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	defer cancel()
+	if err := lease.ClearHost(ctx, d.opts.Dir, d.log); err != nil {
+		return fmt.Errorf("stop the guests of a node that is no member: %w", err)
+	}
+	return nil
+}
+
+// ErrRestart is Run's answer when the node is to begin again, with the program that is installed by then.
+var ErrRestart = errors.New("the node begins again")

@@ -10,6 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"hive/awsd"
+	"hive/ebs"
+	"hive/ec2"
 	"hive/fsm"
 	"hive/internal/vfs"
 	"hive/node/cluster"
@@ -44,8 +47,19 @@ func (n *Node) caps() []string {
 	return slices.DeleteFunc(slices.Clone(n.opts.Caps), func(c string) bool { return !slices.Contains(n.cfg.Caps, c) })
 }
 
+// serviceSet has the services that exist only once the cluster has formed.
+type serviceSet struct {
+	store            *shard.Store
+	volumes          *ebs.Manager
+	objects          *s3.Service
+	compute          *ec2.Service
+	accessLogs, jobs interface{ Run(context.Context) error }
+	front            *awsd.Server
+	listeners        []awsd.Listener
+}
+
 // runServices starts the node's services once the cluster has formed.
-func (n *Node) runServices(ctx context.Context) error {
+func (n *Node) runServices(ctx context.Context, workers func(*serviceSet) []worker) error {
 	bundle, ok, err := n.waitFormed(ctx)
 	if err != nil || !ok {
 		return err
@@ -59,7 +73,7 @@ func (n *Node) runServices(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if ok, err := n.waitPartitions(ctx); err != nil || !ok {
+	if ok, err := n.shards.AwaitTable(ctx, n.propose); err != nil || !ok {
 		return errors.Join(err, closeAll(listeners))
 	}
 	store, s3service, err := n.openBlobs(ctx)
@@ -82,50 +96,12 @@ func (n *Node) runServices(ctx context.Context) error {
 	logs := n.accessLogs()
 	jobs := n.batchJobs(s3service)
 	front := n.frontDoor(s3service, compute, direct, logs, jobs)
-	instances, err := n.openInstances(volumes, compute, front)
-	if err != nil {
+	if err := n.openInstances(volumes, compute, front); err != nil {
 		return errors.Join(err, closeAll(listeners), store.Close())
 	}
-	parts := []worker{
-		restartable("s3-notifications", n.runNotifier(s3service)),
-		failStop(store.Run),
-		restartable("disk-drain", n.emptyDisks(store)),
-		restartable("shard-placement", n.keepPlaces(store)),
-		failStop(volumes.Run),
-		failStop(func(ctx context.Context) error { return volumes.Serve(ctx, n.guests.logs) }),
-		restartable("volume-log-placement", n.keepLogs),
-		restartable("lease-witness", n.lease.witness.run),
-		restartable("ssh-signer", n.prepareSigner),
-		failStop(func(ctx context.Context) error { return volumes.ServeHubs(ctx, n.guests.hubs) }),
-	}
-	parts = append(append(parts, instances...),
-		restartable("ec2-controller", compute.Run),
-		restartable("iam-last-used", n.who.uses.Run),
-		restartable("audit-trail", n.trail.Run),
-		restartable("kms", n.kms.Run),
-		restartable("s3-lifecycle", n.lifecycle(s3service, store).Run),
-		restartable("leader-records", n.recordLeaders),
-		restartable("leader-watch", n.followLeaders),
-		restartable("events", n.runEvents),
-		restartable("hints", n.keepHints),
-		restartable("s3-access-logs", logs.Run),
-		restartable("s3-batch", jobs.Run),
-		restartable("s3-inventory", n.inventories(s3service).Run),
-		restartable("s3-replication", n.replication(s3service, front).Run),
-		failStop(n.watch.points.Run),
-		restartable("instance-metrics", n.measure),
-		restartable("bucket-metrics", n.measureBuckets(s3service)),
-		restartable("alarms", n.watch.service.Run),
-		restartable("auto-scaling", n.scaling.Run),
-		restartable("dlm", n.lifecycles.Run),
-		restartable("elb", n.balancing.Run),
-	)
+	rows := workers(&serviceSet{store, volumes, s3service, compute, logs, jobs, front, listeners})
 	n.awsAsRoot.set(asRoot(front, n.rootCaller))
-	parts = append(parts, selfSupervised(n.runConsole(front)))
-	if len(listeners) > 0 {
-		parts = append(parts, selfSupervised(func(ctx context.Context) error { return front.Run(ctx, listeners) }))
-	}
-	err = inReverse(ctx, parts)
+	err = runInOrder(ctx, n.log, 0, rows) // without a limit, because the store must not close under a worker
 	n.serving.set(nil)
 	n.awsAsRoot.to.Store(nil)
 	n.compute.Store(nil)
@@ -136,45 +112,22 @@ func (n *Node) runServices(ctx context.Context) error {
 	return errors.Join(err, store.Close())
 }
 
-// inReverse runs parts until ctx ends, and then ends them from the last to the first.
-func inReverse(ctx context.Context, parts []worker) error {
-	if len(parts) == 0 {
-		<-ctx.Done()
-		return nil
-	}
-	rest, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	first := make(chan error, 1)
-	// Unsupervised: a panic that a worker lets through must end the process.
-	go func() { first <- parts[0].run(rest) }()
-	own, stop := context.WithCancel(ctx)
-	defer stop()
-	others := make(chan error, 1)
-	// Unsupervised: as above.
-	go func() { others <- inReverse(own, parts[1:]) }()
-	select {
-	case err := <-first: // one has ended early
-		stop()
-		return errors.Join(err, <-others)
-	case err := <-others:
-		cancel()
-		return errors.Join(err, <-first)
-	}
-}
-
 // waitFormed waits until the cluster has its target size and this node has the settings that say so. It returns false
 // if ctx ends first.
 func (n *Node) waitFormed(ctx context.Context) (cluster.Bundle, bool, error) {
+	select {
+	case <-n.control.Ready():
+	case <-ctx.Done():
+		return cluster.Bundle{}, false, nil
+	}
 	for {
 		changed := n.control.Changed(fsm.ClusterTable)
 		var c fsm.Cluster
-		err := n.afterReplay(ctx, func(context.Context) error {
-			return n.control.View(func(v *fsm.View) error { c, _ = fsm.TheCluster(v); return nil })
-		})
+		err := n.control.View(func(v *fsm.View) error { c, _ = fsm.TheCluster(v); return nil })
 		if err != nil {
 			return cluster.Bundle{}, false, err
 		}
-		if c.Formed && n.epoch.Load() >= c.Settings.Epoch {
+		if c.Formed && n.tuning.Epoch() >= c.Settings.Epoch {
 			b, err := cluster.VerifyBundle(c.Settings.Bundle, c.SigningKey)
 			return b, true, err
 		}
@@ -190,45 +143,6 @@ func (n *Node) waitFormed(ctx context.Context) (cluster.Bundle, bool, error) {
 // pollEvery is the interval for checking things that do not signal their changes.
 const pollEvery = 100 * time.Millisecond
 
-// waitPartitions waits for the partition table, which the control group's leader creates.
-func (n *Node) waitPartitions(ctx context.Context) (bool, error) {
-	for began := time.Now(); ; {
-		changed := n.control.Changed(fsm.PlacementTables...)
-		there := false
-		var plan *fsm.InstallPartitions
-		err := n.control.View(func(v *fsm.View) (err error) {
-			if _, there = fsm.PartitioningOf(v); !there && n.control.IsLeader() && (n.knowsSizes(v) || time.Since(began) > sizePatience) {
-				plan, err = n.planPartitions(v)
-			}
-			return err
-		})
-		if err != nil || there {
-			return there, err
-		}
-		if plan != nil {
-			if err := n.propose(ctx, plan); err != nil && !errors.Is(err, fsm.ErrExists) && ctx.Err() == nil {
-				return false, fmt.Errorf("place partitions: %w", err)
-			}
-		}
-		select {
-		case <-changed:
-		case <-time.After(pollEvery): // this node may become the leader
-		case <-ctx.Done():
-			return false, nil
-		}
-	}
-}
-
-func (n *Node) planPartitions(v *fsm.View) (*fsm.InstallPartitions, error) {
-	c, _ := fsm.TheCluster(v)
-	nodes := objectNodes(v)
-	if len(nodes) == 0 {
-		return nil, errors.New("no node of the cluster has the capability s3: objects have nowhere to be")
-	}
-	shard.Weigh(nodes, shard.Sizes(nil, idsOf(nodes), n.holds))
-	return shard.PlanFirst(nodes, shard.ProfileFor(len(nodes)), c.Partitions)
-}
-
 func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error) {
 	var groups []shard.Index
 	var index []s3.Group
@@ -237,13 +151,13 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	}
 	s3cfg := s3.Config{
 		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Index: index, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
-		MayList: n.mayList(), MaySee: n.maySee(), Agreed: n.expiryTime, Keys: n.keys,
-		PublicBuckets: func() bool { return n.tuningNow().PublicBuckets },
+		MayList: n.mayList(), MaySee: n.maySee(), Agreed: n.timesync.ExpiryTime, Keys: n.keys,
+		PublicBuckets: func() bool { return n.tuning.Current().PublicBuckets },
 	}
 	var service *s3.Service
 	store, err := shard.Open(ctx, shard.Config{
 		Node: n.cfg.Node, FS: vfs.Metered(vfs.OS{}, &n.meters.objects), Dir: n.dir.Path(nodedir.ShardDir), Disks: n.cfg.DiskSpecs(n.dir), Control: n.control, Index: groups,
-		Peers: shard.NewHTTPPeers(n.port.Client()), Alive: n.keepsShards, Upgraded: n.knownUpgraded, Now: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
+		Peers: shard.NewHTTPPeers(n.port.Client()), Alive: n.keepsShards, Upgraded: n.gate.KnownUpgraded, Now: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
 		Live: n.live(func(ctx context.Context, yield func(fsm.BlobRef) bool) error { return service.Live(ctx, yield) }),
 	})
 	if err != nil {

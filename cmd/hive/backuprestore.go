@@ -10,6 +10,7 @@ import (
 	"hive/internal/words"
 	"hive/node"
 	"hive/node/backup/archive"
+	"hive/node/bootstrap"
 )
 
 type restoreOptions struct {
@@ -101,7 +102,7 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 	}
 	out := outputOf(c)
 	bar := out.progress(0)
-	made, err := node.Restore(c.Context, node.RestoreOptions{
+	made, err := bootstrap.Restore(c.Context, bootstrap.RestoreOptions{
 		Dir: o.place.dir, Name: o.place.name, Zone: o.place.zone, Bind: o.place.bind, Advertise: o.place.advertise,
 		Caps: c.StringSlice("cap"), Limits: o.place.limits, Backup: b, To: to, Clock: time.Now,
 		Progress: func(step string) { bar.show(0, "%s", step) },
@@ -127,7 +128,7 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 	return tell()
 }
 
-func showRestored(w io.Writer, r node.Restored) {
+func showRestored(w io.Writer, r bootstrap.Restored) {
 	fmt.Fprintf(w, "Cluster %s was restored as %s, as of %s. Node %s is in %s.\n\n",
 		r.Former, r.ClusterID, r.Of.Local().Format(time.DateTime), r.Node, r.Dir)
 	if r.Nodes > 1 {

@@ -16,8 +16,8 @@ import (
 
 	"hive/fsm"
 	"hive/internal/words"
-	"hive/node"
 	"hive/node/admin"
+	"hive/node/lease"
 )
 
 func devCommand() *cli.Command {
@@ -269,7 +269,7 @@ func runDevStop(c *cli.Context, o devOptions) error {
 	}
 	if o.delete {
 		for _, n := range cl.all() {
-			if err := node.ClearHost(ctx, n.dir, slog.New(slog.DiscardHandler)); err != nil {
+			if err := lease.ClearHost(ctx, n.dir, slog.New(slog.DiscardHandler)); err != nil {
 				return fmt.Errorf("clean up after %s: %w", n.name, err)
 			}
 		}

@@ -16,8 +16,8 @@ import (
 
 	"hive/fsm"
 	"hive/internal/words"
-	"hive/node"
 	"hive/node/admin"
+	"hive/node/bootstrap"
 	"hive/node/cluster"
 	"hive/node/diagnosis"
 	"hive/node/nodedir"
@@ -164,7 +164,7 @@ func (s *devStart) run(ctx context.Context) error {
 		return err
 	}
 	s.bar.show(0, "initializing %s", first.name)
-	made, err := node.Init(node.InitOptions{
+	made, err := bootstrap.Init(bootstrap.InitOptions{
 		Dir: first.dir, Name: first.name, Region: s.cl.Region, Zone: s.cl.zone(first), Nodes: s.cl.Nodes,
 		Bind: first.ip, AlsoBind: devAlso, Advertise: first.ip,
 		Limits:    s.cl.limits(s.host, first),
@@ -236,7 +236,7 @@ func (s *devStart) join(ctx context.Context, first *daemon, n devNode, token str
 	if err := first.await(ctx, letsIn); err != nil {
 		return err
 	}
-	_, err := node.Join(ctx, node.JoinOptions{
+	_, err := bootstrap.Join(ctx, bootstrap.JoinOptions{
 		Dir: n.dir, Name: n.name, Region: s.cl.Region, Zone: s.cl.zone(n),
 		Host: net.JoinHostPort(s.cl.node(1).ip, cluster.Port), Token: token,
 		Bind: n.ip, Advertise: n.ip, Limits: s.cl.limits(s.host, n), Progress: func(string) {},

@@ -13,6 +13,7 @@ import (
 	"hive/internal/words"
 	"hive/node"
 	"hive/node/admin"
+	"hive/node/bootstrap"
 	"hive/node/cluster"
 	"hive/node/diagnosis"
 	"hive/node/nodedir"
@@ -134,7 +135,7 @@ func runInit(c *cli.Context, o initOptions) error {
 	if err != nil {
 		return err
 	}
-	made, err := node.Init(node.InitOptions{
+	made, err := bootstrap.Init(bootstrap.InitOptions{
 		Disks: disks,
 		Dir:   o.place.dir, Name: o.place.name, Region: o.place.region, Zone: o.place.zone,
 		Nodes: o.nodes, Limits: o.place.limits, Bind: o.place.bind, Advertise: o.place.advertise, Caps: c.StringSlice("cap"),
@@ -162,7 +163,7 @@ func runInit(c *cli.Context, o initOptions) error {
 	return interrupted(c.Context, err, o.place.dir, cmp.Or(o.place.command, "init"))
 }
 
-func initInBackground(c *cli.Context, o initOptions, made node.Initialised, tell func() error) error {
+func initInBackground(c *cli.Context, o initOptions, made bootstrap.Initialised, tell func() error) error {
 	out := outputOf(c)
 	d, err := o.place.run(c.Context)
 	if err != nil {
@@ -183,11 +184,11 @@ func initInBackground(c *cli.Context, o initOptions, made node.Initialised, tell
 }
 
 type initAnswer struct {
-	node.Initialised
+	bootstrap.Initialised
 	Env map[string]string `json:"env"`
 }
 
-func showInit(w io.Writer, made node.Initialised, env awsEnv) {
+func showInit(w io.Writer, made bootstrap.Initialised, env awsEnv) {
 	verb := "Created"
 	if made.Resumed {
 		verb = "Resumed"

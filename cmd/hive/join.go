@@ -10,6 +10,7 @@ import (
 
 	"hive/node"
 	"hive/node/admin"
+	"hive/node/bootstrap"
 )
 
 type joinOptions struct {
@@ -58,7 +59,7 @@ func runJoin(c *cli.Context, o joinOptions) error {
 	}
 	out := outputOf(c)
 	bar := out.progress(0)
-	joined, err := node.Join(c.Context, node.JoinOptions{
+	joined, err := bootstrap.Join(c.Context, bootstrap.JoinOptions{
 		Dir: o.place.dir, Name: o.place.name, Region: o.place.region, Zone: o.place.zone,
 		Host: o.host, Token: o.token, Interface: o.iface,
 		Limits: o.place.limits, Bind: o.place.bind, Advertise: o.place.advertise, Caps: c.StringSlice("cap"),
@@ -81,7 +82,7 @@ func runJoin(c *cli.Context, o joinOptions) error {
 	return interrupted(c.Context, joinInBackground(c, o, joined, tell), o.place.dir, cmp.Or(o.place.command, "join"))
 }
 
-func joinInBackground(c *cli.Context, o joinOptions, joined node.Joined, tell func() error) error {
+func joinInBackground(c *cli.Context, o joinOptions, joined bootstrap.Joined, tell func() error) error {
 	out := outputOf(c)
 	d, err := o.place.run(c.Context)
 	if err != nil {
@@ -101,6 +102,6 @@ func joinInBackground(c *cli.Context, o joinOptions, joined node.Joined, tell fu
 	return err
 }
 
-func showJoin(w io.Writer, j node.Joined) {
+func showJoin(w io.Writer, j bootstrap.Joined) {
 	fmt.Fprintf(w, "Node %s of cluster %s in %s\nAWS endpoint of this node: %s (CA: %s)\n", j.Node, j.ClusterID, j.Dir, j.Endpoint, j.CAFile)
 }

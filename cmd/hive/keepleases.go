@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"hive/node"
+	"hive/node/lease"
 	"hive/node/nodedir"
 )
 
@@ -19,7 +19,7 @@ func keepLeasesCommand() *cli.Command {
 				return err
 			}
 			log := slog.New(slog.NewTextHandler(c.App.ErrWriter, nil))
-			return node.KeepLeases(c.Context, nodedir.Dir(c.Args().First()), c.Args().Get(1), log)
+			return lease.RunKeeper(c.Context, nodedir.Dir(c.Args().First()), c.Args().Get(1), log)
 		},
 	}
 }

@@ -121,7 +121,7 @@ Examples:
 // runNode runs the daemon. It returns after the first signal, or when the node cannot continue.
 func runNode(c *cli.Context, o node.Options, log logOptions) error {
 	err := runOnce(c, o, log)
-	if !errors.Is(err, node.ErrAgain) || c.Context.Err() != nil {
+	if !errors.Is(err, node.ErrRestart) || c.Context.Err() != nil {
 		return err
 	}
 	args := os.Args

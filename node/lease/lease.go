@@ -1,5 +1,5 @@
 // Package lease holds the leases under which the traffic of a host's guests passes. The daemon and the lease keeper,
-// a process that outlives it, share them through a file. The package never reads or changes the cluster's records.
+// a process that outlives it, share them through a file. Host renews the node's lease; Witness extends others'.
 // vm/DESIGN.md has the protocol and its safety argument.
 package lease
 

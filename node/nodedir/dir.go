@@ -173,3 +173,9 @@ func (d Dir) FormerDisks(name string) ([]Disk, error) {
 	}
 	return nil, nil
 }
+
+// BootID returns the kernel's boot id, which differs after each boot of the host: see fsm.Config.
+func BootID() (string, error) {
+	raw, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return strings.TrimSpace(string(raw)), err
+}

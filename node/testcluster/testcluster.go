@@ -21,6 +21,7 @@ import (
 	"hive/node"
 	"hive/node/admin"
 	"hive/node/backup/archive"
+	"hive/node/bootstrap"
 	"hive/node/cluster"
 )
 
@@ -35,7 +36,7 @@ const (
 type Cluster struct {
 	t     testing.TB
 	Nodes []*Node
-	Init  node.Initialised
+	Init  bootstrap.Initialised
 
 	// ExpectPanics keeps the panic of a supervised worker from failing the test.
 	ExpectPanics atomic.Bool
@@ -64,7 +65,7 @@ func Start(t testing.TB, n int, services ...awsd.Service) *Cluster {
 	c := prepare(t, n, services)
 	first := c.Nodes[0]
 	var err error
-	c.Init, err = node.Init(node.InitOptions{
+	c.Init, err = bootstrap.Init(bootstrap.InitOptions{
 		Dir: first.Dir, Name: first.Name, Region: Region, Zone: Zone, Nodes: n, Bind: first.IP, Partitions: 64,
 	})
 	if err != nil {
@@ -76,17 +77,17 @@ func Start(t testing.TB, n int, services ...awsd.Service) *Cluster {
 }
 
 // Restore begins a new cluster of n nodes with the state of a backup, and waits until all of them serve.
-func Restore(t testing.TB, n int, from *archive.Opened) (*Cluster, node.Restored) {
+func Restore(t testing.TB, n int, from *archive.Opened) (*Cluster, bootstrap.Restored) {
 	t.Helper()
 	return RestoreAt(t, n, from, time.Time{})
 }
 
 // RestoreAt is Restore with the state of a moment behind the backup.
-func RestoreAt(t testing.TB, n int, from *archive.Opened, to time.Time) (*Cluster, node.Restored) {
+func RestoreAt(t testing.TB, n int, from *archive.Opened, to time.Time) (*Cluster, bootstrap.Restored) {
 	t.Helper()
 	c := prepare(t, n, nil)
 	first := c.Nodes[0]
-	made, err := node.Restore(t.Context(), node.RestoreOptions{
+	made, err := bootstrap.Restore(t.Context(), bootstrap.RestoreOptions{
 		Dir: first.Dir, Name: first.Name, Bind: first.IP, Backup: from, To: to, Clock: time.Now, Progress: func(string) {},
 	})
 	if err != nil {
@@ -127,7 +128,7 @@ func prepare(t testing.TB, n int, services []awsd.Service) *Cluster {
 func (c *Cluster) join(token string) {
 	c.t.Helper()
 	for _, other := range c.Nodes[1:] {
-		_, err := node.Join(c.t.Context(), node.JoinOptions{
+		_, err := bootstrap.Join(c.t.Context(), bootstrap.JoinOptions{
 			Dir: other.Dir, Name: other.Name, Region: Region, Zone: Zone, Host: c.Nodes[0].IP, Token: token, Bind: other.IP,
 		})
 		if err != nil {
@@ -175,7 +176,7 @@ func (n *Node) Start() {
 	go func() {
 		for {
 			err := node.Run(ctx, node.Options{Dir: n.Dir, Log: log, Services: n.cluster.services, SystemClock: n.now})
-			if !errors.Is(err, node.ErrAgain) {
+			if !errors.Is(err, node.ErrRestart) {
 				done <- err
 				return
 			}
@@ -232,7 +233,7 @@ func (n *Node) Join(via *Node) {
 	if err := via.Admin.Do(n.cluster.t.Context(), "POST", "/v1/tokens", admin.TokenRequest{}, &token); err != nil {
 		n.cluster.t.Fatal(err)
 	}
-	_, err := node.Join(n.cluster.t.Context(), node.JoinOptions{
+	_, err := bootstrap.Join(n.cluster.t.Context(), bootstrap.JoinOptions{
 		Dir: n.Dir, Name: n.Name, Region: Region, Zone: Zone, Host: via.IP, Token: token.Token, Bind: n.IP,
 	})
 	if err != nil {

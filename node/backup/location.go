@@ -1,0 +1,131 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"strings"
+	"time"
+
+	"hive/fsm"
+	"hive/node/backup/archive"
+	"hive/node/internal/httpjson"
+)
+
+var errSuspended = errors.New("this cluster is restored, and the backup place is the original's: " +
+	"run `hive backup promote` if the original is gone, or give another place with --to")
+
+// claimTimeout limits the wait for a place that does not answer.
+const claimTimeout = time.Minute
+
+// Claim implements operator.Backups.
+func (m *Manager) Claim(ctx context.Context, place fsm.BackupPlace, create, takeOver bool) error {
+	_, err := m.claimLocation(ctx, place, archive.Claimant{Cluster: m.cfg.Cluster, Create: create, TakeOver: takeOver})
+	return err
+}
+
+// openLocation returns the plan's place for writing.
+func (m *Manager) openLocation(ctx context.Context, plan fsm.BackupPlan) (archive.Store, error) {
+	if plan.Suspended {
+		return nil, errSuspended
+	}
+	return m.claimLocation(ctx, plan.To, archive.Claimant{Cluster: m.cfg.Cluster, Create: !plan.HasUsed(plan.To.Directory)})
+}
+
+func (m *Manager) claimLocation(ctx context.Context, place fsm.BackupPlace, who archive.Claimant) (archive.Store, error) {
+	store, err := m.backupStore(place)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
+	defer cancel()
+	if store, err = archive.Claim(ctx, store, who); err != nil {
+		return nil, fmt.Errorf("on %s: %w", m.cfg.Node, err)
+	}
+	return store, nil
+}
+
+// checkDirectory reports whether the schedule's directory is usable, and records changes of that in the plan. So the
+// status shows an unmounted share at once, and not when the next backup is due.
+func (m *Manager) checkDirectory(ctx context.Context, plan fsm.BackupPlan) (usable bool, err error) {
+	if plan.Every == 0 || plan.To.Directory == "" {
+		return true, nil
+	}
+	_, failure := m.openLocation(ctx, plan)
+	refused, recorded := false, false
+	for _, cause := range []error{archive.ErrUnmounted, archive.ErrOtherOwner} {
+		refused, recorded = refused || errors.Is(failure, cause), recorded || strings.Contains(plan.Cause, cause.Error())
+	}
+	switch {
+	case refused && plan.Cause != failure.Error():
+		err = m.updatePlan(ctx, func(p *fsm.BackupPlan) { p.Failed, p.Cause = m.cfg.Clock.Now().Unix(), failure.Error() })
+	case failure == nil && recorded:
+		err = m.updatePlan(ctx, func(p *fsm.BackupPlan) { p.Failed, p.Cause = 0, "" })
+	}
+	return !refused, err // the next backup reports other failures
+}
+
+// backupStore returns the store at a place.
+func (m *Manager) backupStore(p fsm.BackupPlace) (archive.Store, error) {
+	secret := []byte(nil)
+	if p.Bucket != "" {
+		var err error
+		if secret, err = m.cfg.Sealer.Open(p.Secret, fsm.BackupSecret); err != nil {
+			return nil, fmt.Errorf("secret key of the place for backups: %w", err)
+		}
+	}
+	store, err := archive.At(p, string(secret))
+	if bucket, ok := store.(*archive.Bucket); ok {
+		bucket.Clock = m.cfg.Clock.Now
+	}
+	return store, err
+}
+
+// ServeFiles hands operators the files of the backups at the place of the plan, whose credentials only nodes have. Without a name, it
+// lists them.
+func (m *Manager) ServeFiles(w http.ResponseWriter, r *http.Request) {
+	var plan fsm.BackupPlan
+	err := m.cfg.Control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil })
+	if err == nil && plan.To.Directory == "" && plan.To.Bucket == "" {
+		err = errors.New("there is no place for backups yet: name one with --from, or for good with `hive backup schedule`")
+	}
+	var from archive.Store
+	if err == nil {
+		from, err = m.backupStore(plan.To)
+	}
+	if err != nil {
+		httpjson.Error(w, m.cfg.Log, http.StatusConflict, err)
+		return
+	}
+	name := r.PathValue("name")
+	if name == "" {
+		files, err := from.List(r.Context(), r.URL.Query().Get("prefix"))
+		if err != nil {
+			httpjson.Error(w, m.cfg.Log, http.StatusConflict, err)
+			return
+		}
+		httpjson.Write(w, m.cfg.Log, files)
+		return
+	}
+	if !fs.ValidPath(name) {
+		httpjson.Error(w, m.cfg.Log, http.StatusBadRequest, errors.New("no file of a backup has this name"))
+		return
+	}
+	file, err := from.Get(r.Context(), name)
+	if errors.Is(err, fs.ErrNotExist) {
+		httpjson.Error(w, m.cfg.Log, http.StatusNotFound, err)
+		return
+	}
+	if err != nil {
+		httpjson.Error(w, m.cfg.Log, http.StatusConflict, err)
+		return
+	}
+	defer file.Close()
+	if _, err := io.Copy(w, file); err != nil {
+		m.cfg.Log.Info("a file of a backup was not sent whole", "file", name, "err", err)
+		panic(http.ErrAbortHandler) // the reader must notice
+	}
+}

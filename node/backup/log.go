@@ -1,0 +1,368 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"hive/fsm"
+	"hive/internal/supervise"
+	"hive/internal/tick"
+	"hive/node/backup/archive"
+	"hive/node/cluster"
+	"hive/node/timesync"
+	"hive/raftnode"
+)
+
+// logShipper sends the committed entries of all groups to the place of the backups, while this node leads the control group and there is a
+// schedule. It reads the log that the node has anyway, so no entry waits for it.
+type logShipper struct {
+	m    *Manager
+	wake chan struct{} // has room for one: send now
+
+	mu      sync.Mutex // guards the fields below
+	log     *archive.Log
+	cfg     archive.LogConfig
+	plan    fsm.BackupPlan
+	sealed  []*archive.Segment // that are not stored yet
+	spooled int64              // of sealed
+	next    time.Time          // when the open segment ends
+	blobs   []fsm.BlobRef      // that are not sent yet
+	failed  time.Time          // since when nothing can be sent; zero: it can
+}
+
+const (
+	segmentEvery = time.Minute - logPoll // it is looked at every logPoll
+	segmentMax   = 64 << 20              // bytes before they are compressed; a segment of more ends at once
+	sealedMax    = 256 << 20             // bytes that wait on this node's disk while the place cannot be reached
+	blobsMax     = 200_000               // that wait; the next backup sends the others
+	// logPoll is how often the groups' logs are read. They keep the last 32,768 entries at least.
+	logPoll = 5 * time.Second
+	// logBusy is how many entries in that time make it look more often.
+	logBusy  = 2000
+	logRetry = 15 * time.Second // after a failure
+	// logTimeout is how long sending may fail until the plan says so.
+	logTimeout = 3 * time.Minute
+)
+
+// ShipLog ships the Raft logs while this node is the leader, until ctx ends.
+func (m *Manager) ShipLog(ctx context.Context) error {
+	s := m.shipper
+	work, ctx := supervise.Scope(ctx)
+	defer work.Stop()
+	work.Go(func() { s.sendAll(ctx) })
+	defer s.stop()
+	for {
+		interval := logPoll
+		if read, err := s.follow(ctx); err != nil && ctx.Err() == nil {
+			s.recordOutcome(ctx, err)
+			interval = logRetry
+		} else if read > logBusy {
+			interval = logPoll / 5
+		}
+		select {
+		case <-tick.After(interval):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// follow reads what is new, and ends the segment when it is time.
+func (s *logShipper) follow(ctx context.Context) (read int, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if active, err := s.beginLocked(ctx); !active || err != nil {
+		return 0, err
+	}
+	if time.Now().After(s.next) {
+		return 0, s.endLocked(ctx)
+	}
+	return s.readLocked()
+}
+
+// begin makes sure that the log is saved from now on, if the plan asks for it. A backup that begins afterwards fits to it.
+func (s *logShipper) begin(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, err := s.beginLocked(ctx)
+	return err
+}
+
+func (s *logShipper) beginLocked(ctx context.Context) (active bool, err error) {
+	if !s.m.cfg.Control.IsLeader() {
+		s.stopLocked()
+		s.failed = time.Time{}
+		return false, nil
+	}
+	var plan fsm.BackupPlan
+	if err := s.m.cfg.Control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil }); err != nil {
+		return false, err
+	}
+	if plan.Every == 0 || plan.Suspended {
+		s.stopLocked()
+		return false, nil
+	}
+	if s.log != nil && s.plan.Recipient == plan.Recipient && sameLocation(s.plan.To, plan.To) {
+		s.plan = plan
+		return true, nil
+	}
+	s.stopLocked()
+	to, err := s.m.openLocation(ctx, plan)
+	if err != nil {
+		return false, err
+	}
+	s.cfg = archive.LogConfig{
+		To: to, Cluster: s.m.cfg.Cluster, Version: cluster.Version, Recipient: plan.Recipient, Spool: s.m.cfg.Spool,
+		SealKeys: s.m.cfg.Sealer.Keys,
+	}
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+	defer cancel()
+	log, err := archive.OpenLog(ctx, s.cfg)
+	if err != nil {
+		return false, err
+	}
+	s.log, s.plan, s.next = log, plan, time.Now().Add(segmentEvery)
+	if len(log.Groups()) == len(s.m.cfg.Groups) {
+		_, err = s.readLocked()
+		return err == nil, err
+	}
+	return true, s.skipLocked()
+}
+
+func sameLocation(a, b fsm.BackupPlace) bool {
+	return a.Directory == b.Directory && a.Endpoint == b.Endpoint && a.Bucket == b.Bucket && a.Prefix == b.Prefix && a.Region == b.Region &&
+		a.AccessKey == b.AccessKey && a.CA == b.CA && string(a.Secret) == string(b.Secret)
+}
+
+// skipLocked goes on with what comes from now on. Entries are missing then, and a new backup is due.
+func (s *logShipper) skipLocked() error {
+	groups := make([]archive.Span, len(s.m.cfg.Groups))
+	for i, g := range s.m.cfg.Groups {
+		groups[i] = archive.Span{Group: g.ID(), To: g.Applied()}
+	}
+	segment, err := s.log.Begin(groups, s.m.cfg.Clock.Now())
+	if err != nil {
+		s.stopLocked()
+		return err
+	}
+	s.enqueueLocked(segment)
+	return nil
+}
+
+// readLocked reads what the groups have committed.
+func (s *logShipper) readLocked() (read int, err error) {
+	for i, span := range s.log.Groups() {
+		if s.spooled > sealedMax {
+			return read, nil // the place cannot be reached: the groups' logs keep the rest as long as they can
+		}
+		at := slices.IndexFunc(s.m.cfg.Groups, func(g Group) bool { return g.ID() == span.Group })
+		if at < 0 {
+			return read, fmt.Errorf("there is no group %q", span.Group)
+		}
+
+		until, err := s.m.cfg.Groups[at].Entries(span.To, func(e fsm.Entry) error {
+			read++
+			var blobs []fsm.BlobRef
+			if s.plan.Data && span.Group != fsm.ControlGroup {
+				var err error
+				if blobs, err = fsm.NewBlobs(e.Data); err != nil {
+					return err
+				}
+			}
+			return s.log.Add(i, e, blobs)
+		})
+		if errors.Is(err, raftnode.ErrCut) {
+			s.m.cfg.Log.Warn("entries of the log are gone that were not saved: a new backup is made", "err", err)
+			return read, s.skipLocked()
+		}
+		if err != nil {
+			s.stopLocked() // the segment may have half an entry
+			return read, err
+		}
+		s.log.Reached(i, until)
+	}
+	if s.log.Size() > segmentMax {
+		s.next = time.Time{}
+	}
+	return read, nil
+}
+
+// endLocked ends the segment with all that was acknowledged before now.
+func (s *logShipper) endLocked(ctx context.Context) error {
+	if s.spooled > sealedMax {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
+	defer cancel()
+	now := s.m.cfg.Clock.Now()
+	if err := s.m.catchUp(ctx); err != nil {
+		return err
+	}
+	if _, err := s.readLocked(); err != nil || s.log == nil {
+		return err
+	}
+	segment, err := s.log.Seal(now, s.m.cfg.ClockSpread(ctx))
+	if err != nil {
+		s.stopLocked()
+		return err
+	}
+	s.enqueueLocked(segment)
+	s.next = time.Now().Add(segmentEvery)
+	return nil
+}
+
+func (s *logShipper) enqueueLocked(segment *archive.Segment) {
+	s.sealed, s.spooled = append(s.sealed, segment), s.spooled+segment.Size()
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// stop forgets what is not sent. The next leader reads it in its own log.
+func (s *logShipper) stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopLocked()
+}
+
+func (s *logShipper) stopLocked() {
+	if s.log == nil {
+		return
+	}
+	s.log.Close()
+	for _, segment := range s.sealed {
+		segment.Close() //nolint:errcheck // it has no name, and nobody reads it any more
+	}
+	s.log, s.sealed, s.spooled, s.blobs, s.failed = nil, nil, 0, nil, time.Time{}
+}
+
+// hasGap reports whether entries are missing behind the last backup, so that a new one is due.
+func (s *logShipper) hasGap(plan fsm.BackupPlan) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// No backup can follow a start that a wrong clock has dated in the future.
+	return s.log != nil && plan.Done < s.log.Since().Unix() && s.log.Since().Sub(s.m.cfg.Clock.Now()) < timesync.MaxSkew
+}
+
+// sendAll stores segments, and then the blobs that they name.
+func (s *logShipper) sendAll(ctx context.Context) {
+	for ctx.Err() == nil {
+		err := s.send(ctx)
+		if err == nil {
+			err = s.sendBlobs(ctx)
+		}
+		var again <-chan time.Time
+		if err != nil && ctx.Err() == nil {
+			s.recordOutcome(ctx, err)
+			again = tick.After(logRetry)
+		}
+		select {
+		case <-s.wake:
+		case <-again:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *logShipper) first() *archive.Segment {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.sealed) == 0 {
+		return nil
+	}
+	return s.sealed[0]
+}
+
+func (s *logShipper) send(ctx context.Context) error {
+	for segment := s.first(); segment != nil; segment = s.first() {
+		if err := segment.Put(ctx); err != nil {
+			if s.first() != segment {
+				continue // it was given up meanwhile
+			}
+			return err
+		}
+		s.sent(segment)
+		s.recordOutcome(ctx, nil)
+	}
+	return nil
+}
+
+func (s *logShipper) sent(segment *archive.Segment) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.sealed) == 0 || s.sealed[0] != segment {
+		return
+	}
+	s.sealed, s.spooled = s.sealed[1:], s.spooled-segment.Size()
+	if left := blobsMax - len(s.blobs); left < len(segment.Blobs) {
+		s.m.cfg.Log.Warn("too many new objects to save them each minute: the next backup does it", "left", len(segment.Blobs)-left)
+		segment.Blobs = segment.Blobs[:left]
+	}
+	s.blobs = append(s.blobs, segment.Blobs...)
+	segment.Close() //nolint:errcheck // it is stored
+}
+
+// blobBatch is how many blobs are sent until it is looked whether a segment waits.
+const blobBatch = 1000
+
+func (s *logShipper) sendBlobs(ctx context.Context) error {
+	store := s.m.cfg.Store.Load()
+	for store != nil {
+		s.mu.Lock()
+		some, to := s.blobs[:min(len(s.blobs), blobBatch)], s.cfg
+		s.mu.Unlock()
+		if len(some) == 0 {
+			return nil
+		}
+		left, err := archive.SendBlobs(ctx, to, savedBlobs{store}, some)
+		s.mu.Lock()
+		if len(s.blobs) > 0 && s.blobs[0].ID == some[0].ID { // otherwise they were given up meanwhile
+			s.blobs = append(s.blobs[len(some):], left...) // others first: it may be one whose nodes are away
+		}
+		s.mu.Unlock()
+		if err != nil {
+			return fmt.Errorf("new objects: %w", err)
+		}
+		if err := s.send(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// logFailure begins the plan's cause when the log cannot be saved.
+const logFailure = "what has changed since the last backup cannot be saved: "
+
+// recordOutcome records in the plan that nothing can be saved for a while, or that it is saved again.
+func (s *logShipper) recordOutcome(ctx context.Context, failure error) {
+	s.mu.Lock()
+	if failure == nil {
+		s.failed = time.Time{}
+	} else if s.failed.IsZero() {
+		s.failed = time.Now()
+	}
+	late := !s.failed.IsZero() && time.Since(s.failed) > logTimeout
+	s.mu.Unlock()
+	if failure != nil {
+		s.m.cfg.Log.Info("the log is saved later", "err", failure)
+	}
+	var plan fsm.BackupPlan
+	err := s.m.cfg.Control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil })
+	reported := strings.HasPrefix(plan.Cause, logFailure)
+	if err == nil && (late && plan.Failed == 0 || reported && failure == nil) {
+		err = s.m.updatePlan(ctx, func(p *fsm.BackupPlan) {
+			if p.Failed, p.Cause = 0, ""; late {
+				p.Failed, p.Cause = s.m.cfg.Clock.Now().Unix(), logFailure+failure.Error()
+			}
+		})
+	}
+	if err != nil {
+		s.m.cfg.Log.Debug("the plan does not say how the log is saved", "err", err)
+	}
+}

@@ -1,0 +1,344 @@
+package bootstrap
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"hive/fsm"
+	"hive/internal/seal"
+	"hive/node/backup/archive"
+	"hive/node/cluster"
+	"hive/node/nodedir"
+	"hive/raftnode"
+)
+
+// RestoreOptions has an operator's choices for the first node of a cluster that goes on with the state of a backup.
+type RestoreOptions struct {
+	Dir, Name, Zone string // the zone is "" for the region's zone a
+	Bind, Advertise string // "" means all addresses, and the detected one
+	Caps            []string
+	Limits          nodedir.Limits
+	Backup          *archive.Opened
+	To              time.Time // the moment that is wanted, up to which the log is applied; zero: that of the backup
+	Clock           func() time.Time
+	Progress        func(step string)
+}
+
+// Restored tells an operator how to continue.
+type Restored struct {
+	ClusterID   fsm.ClusterID   `json:"cluster_id"`
+	Node        fsm.NodeID      `json:"node_id"`
+	Dir         string          `json:"dir"`
+	Backup      string          `json:"backup"`
+	Former      fsm.ClusterID   `json:"former_cluster_id"`
+	Of          time.Time       `json:"state_of"`
+	Nodes       int             `json:"nodes"` // that the cluster should have
+	JoinCommand string          `json:"join_command"`
+	Endpoint    string          `json:"endpoint"`
+	CAFile      string          `json:"ca_file"`
+	Accounts    []fsm.AccountID `json:"accounts"`
+	HasData     bool            `json:"has_data"` // the backup has the content of objects and volumes
+}
+
+// dirRestoring has what a restoration needs meanwhile. A directory that has it and no node.json is that of an interrupted one.
+const dirRestoring = "restoring"
+
+// Restore prepares an empty directory for the first node of a cluster that goes on with the state of a backup. It starts nothing. An
+// interrupted restoration is repeated from the beginning.
+//
+// The cluster gets a new id, a new CA and new keys for settings and gossip. A node of the old cluster that still runs, or is found later, can
+// neither join it nor be taken for a member of it. The seal key stays, because it opens the secrets in the state.
+func Restore(ctx context.Context, o RestoreOptions) (Restored, error) {
+	if err := o.normalise(); err != nil {
+		return Restored{}, err
+	}
+	dir := nodedir.Dir(o.Dir)
+	if err := prepareRestore(dir); err != nil {
+		return Restored{}, err
+	}
+	r := restoration{RestoreOptions: o, dir: dir}
+	out, err := r.run(ctx)
+	if err != nil {
+		return out, err
+	}
+	return out, os.RemoveAll(dir.Path(dirRestoring))
+}
+
+func (o *RestoreOptions) normalise() error {
+	if o.Zone == "" {
+		o.Zone = o.Backup.Region + "a"
+	}
+	if err := errors.Join(cluster.CheckPlace(o.Backup.Region, o.Zone), nodedir.CheckBind(o.Bind), o.Limits.Validate()); err != nil {
+		return err
+	}
+	var err error
+	if o.Caps, err = cluster.CheckCaps(o.Caps); err != nil {
+		return err
+	}
+	o.Advertise, err = nodedir.AdvertiseAddress(o.Bind, o.Advertise)
+	return err
+}
+
+// prepareRestore makes the directory empty if it is that of an interrupted restoration. It refuses any other one that has files.
+func prepareRestore(d nodedir.Dir) error {
+	if err := d.Create(); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(string(d))
+	if err != nil {
+		return err
+	}
+	if len(entries) > 0 && (!d.Exists(dirRestoring) || d.Exists(nodedir.FileNode)) {
+		return fmt.Errorf("%w: %s is not empty, and a backup is restored into an empty directory only: choose another --hive-dir", nodedir.ErrUsed, d)
+	}
+	for _, e := range entries {
+		if err := os.RemoveAll(d.Path(e.Name())); err != nil {
+			return err
+		}
+	}
+	return errors.Join(os.Mkdir(d.Path(dirRestoring), 0o700), d.Sync())
+}
+
+type restoration struct {
+	RestoreOptions
+	dir     nodedir.Dir
+	box     *seal.Box
+	cfg     nodedir.Config
+	nodeKey []byte
+	spki    []byte
+	keyHash []byte
+	founded cluster.Founded
+	out     Restored
+}
+
+func (r *restoration) run(ctx context.Context) (Restored, error) {
+	self, err := cluster.NodeID(r.Name)
+	if err != nil {
+		return r.out, err
+	}
+	id, err := cluster.NewClusterID(rand.Reader)
+	if err != nil {
+		return r.out, err
+	}
+	if r.box, err = seal.New(r.Backup.SealKey, rand.Reader); err != nil {
+		return r.out, err
+	}
+	if r.nodeKey, err = cluster.NewNodeKey(); err != nil {
+		return r.out, err
+	}
+	if r.spki, r.keyHash, err = cluster.PublicKey(r.nodeKey); err != nil {
+		return r.out, err
+	}
+	r.cfg = nodedir.Config{
+		Name: r.Name, Node: self, ClusterID: id, Region: r.Backup.Region, Zone: r.Zone, Bind: r.Bind, Advertise: r.Advertise, Caps: r.Caps,
+		IndexGroups: len(r.Backup.Groups()) - 1, Limits: r.Limits.ForNewNode(),
+	}
+	if r.To.IsZero() {
+		err = r.groups(ctx)
+	} else {
+		err = r.moment(ctx)
+	}
+	if err != nil {
+		return r.out, err
+	}
+	return r.out, r.store()
+}
+
+// groups begins each group with its state in the backup.
+func (r *restoration) groups(ctx context.Context) error {
+	for _, p := range r.Backup.Groups() {
+		r.Progress(fmt.Sprintf("restoring the state of group %s", p.Group))
+		var err error
+		if p.Group == fsm.ControlGroup {
+			err = r.state(ctx, p, func(m *fsm.Machine) error { return r.control(m, 0) })
+		} else {
+			err = r.Backup.State(ctx, p, func(state io.Reader) error { return r.found(p.Group, fsm.Index, state, 0) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// moment begins each group with the state that it had at the wanted moment.
+func (r *restoration) moment(ctx context.Context) error {
+	all := map[fsm.GroupID]*fsm.Machine{}
+	return r.states(ctx, r.Backup.Groups(), all, func() error {
+		ends, err := r.Backup.Replay(ctx, r.To, all, r.Progress)
+		if err == nil {
+			r.box, err = seal.New(r.Backup.SealKey, rand.Reader)
+		}
+		if err != nil {
+			return err
+		}
+		for _, p := range r.Backup.Groups() {
+			m := all[p.Group]
+			if p.Group == fsm.ControlGroup {
+				err = r.control(m, ends[p.Group])
+			} else {
+				err = r.copied(p.Group, fsm.Index, m, ends[p.Group])
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// states loads the states of some groups into all, and calls fn while they are open.
+func (r *restoration) states(ctx context.Context, groups []archive.Part, all map[fsm.GroupID]*fsm.Machine, fn func() error) error {
+	if len(groups) == 0 {
+		return fn()
+	}
+	r.Progress(fmt.Sprintf("restoring the state of group %s", groups[0].Group))
+	return r.state(ctx, groups[0], func(m *fsm.Machine) error {
+		all[groups[0].Group] = m
+		return r.states(ctx, groups[1:], all, fn)
+	})
+}
+
+// state loads the state of a group for fn.
+func (r *restoration) state(ctx context.Context, p archive.Part, fn func(*fsm.Machine) error) (err error) {
+	m, err := archive.OpenState(r.dir.Path(filepath.Join(dirRestoring, string(p.Group))), p.Group)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, m.Close()) }()
+	if err := r.Backup.Load(ctx, p, m); err != nil {
+		return err
+	}
+	return fn(m)
+}
+
+// control begins the control group, whose state it gives to the new cluster. Its log goes on behind end: the index groups remember entries of
+// it that may be later than the state.
+func (r *restoration) control(m *fsm.Machine, end uint64) error {
+	cmd, err := r.refound(m)
+	if err != nil {
+		return err
+	}
+	// The new records need this version, so no older node may join.
+	if err := applyOffline(m, &fsm.RaiseLevel{Level: fsm.Level}); err != nil && !errors.Is(err, fsm.ErrExists) {
+		return fmt.Errorf("raise the level of the new cluster: %w", err)
+	}
+	if err := applyOffline(m, &cmd); err != nil {
+		return fmt.Errorf("give the state to a new cluster: %w", err)
+	}
+	return r.copied(fsm.ControlGroup, fsm.Control, m, end)
+}
+
+// applyOffline applies a command to a state that has no Raft group yet.
+func applyOffline(m *fsm.Machine, cmd fsm.Command) error {
+	entry, err := fsm.EncodeCommand(cmd)
+	if err != nil {
+		return err
+	}
+	refusal, _ := m.Apply(&raft.Log{Index: m.Applied() + 1, Type: raft.LogCommand, Data: entry}).(error)
+	return refusal
+}
+
+// copied begins a group with an open state.
+func (r *restoration) copied(id fsm.GroupID, class fsm.Class, m *fsm.Machine, end uint64) error {
+	state, err := m.Copy()
+	if err != nil {
+		return err
+	}
+	defer state.Close()
+	from, to := io.Pipe()
+	// Unsupervised: a command runs this, not the daemon.
+	go func() { to.CloseWithError(state.Write(to)) }() //nolint:errcheck // it always returns nil
+	return errors.Join(r.found(id, class, from, end), from.Close())
+}
+
+// refound creates the keys of the new cluster.
+func (r *restoration) refound(m *fsm.Machine) (cmd fsm.Refound, err error) {
+	var saved fsm.Cluster
+	err = m.View(func(v *fsm.View) error {
+		saved, _ = fsm.TheCluster(v)
+		for _, a := range fsm.Accounts(v, "") {
+			r.out.Accounts = append(r.out.Accounts, a.ID)
+		}
+		return nil
+	})
+	if err != nil {
+		return cmd, err
+	}
+	if saved.IndexGroups != r.cfg.IndexGroups {
+		return cmd, fmt.Errorf("%w: it has the states of %d index groups, and the cluster had %d", archive.ErrDamaged, r.cfg.IndexGroups, saved.IndexGroups)
+	}
+	now := r.Clock()
+	r.founded, cmd, err = cluster.Refound(r.cfg.ClusterID, saved, cluster.Founding{
+		Self: fsm.Member{
+			ID: r.cfg.Node, Addr: net.JoinHostPort(r.Advertise, cluster.Port), Gossip: net.JoinHostPort(r.Advertise, cluster.GossipPort),
+			Zone: r.Zone, Caps: r.Caps, Version: cluster.Version, Joined: now.Unix(), KeyHash: r.keyHash,
+		},
+		TokenLife: tokenLifetime, Now: now, Random: rand.Reader,
+	}, r.box)
+	r.out.HasData = r.Backup.Data != nil
+	cmd.Cluster.Restored = fsm.Restoration{From: saved.ID, Standby: true, Unfilled: true, HasData: r.out.HasData}
+	r.cfg.SigningKey = cmd.Cluster.SigningKey
+	r.out.Former, r.out.Nodes = saved.ID, saved.TargetSize
+	return cmd, err
+}
+
+// found makes the directory of a group that begins with a state. Its log goes on behind the state, or behind end if that is later.
+func (r *restoration) found(id fsm.GroupID, class fsm.Class, state io.Reader, end uint64) error {
+	if err := os.MkdirAll(r.dir.Path("raft"), 0o700); err != nil {
+		return err
+	}
+	boot, err := nodedir.BootID()
+	if err != nil {
+		return err
+	}
+	noDial := func(context.Context, fsm.NodeID, fsm.GroupID) (net.Conn, error) { return nil, net.ErrClosed }
+	return raftnode.Found(raftnode.Config{
+		Group: id, Class: class, Node: r.cfg.Node, Dir: r.dir.Path(filepath.Join("raft", string(id))), BootID: boot,
+		Dial: noDial, Listener: closedListener{}, HTTP: http.DefaultClient, Log: slog.New(slog.DiscardHandler), // the group is not run
+	}, state, raftnode.Position{Index: end})
+}
+
+// closedListener is the listener of a group that is not run.
+type closedListener struct{}
+
+func (closedListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+
+func (closedListener) Close() error { return nil }
+
+func (closedListener) Addr() net.Addr { return &net.TCPAddr{} }
+
+// store writes the rest of the directory. node.json comes last, because it marks the directory as complete.
+func (r *restoration) store() error {
+	cert, err := issueFirst(r.founded.Authority, r.cfg, r.spki, r.Clock())
+	if err != nil {
+		return err
+	}
+	err = errors.Join(
+		r.dir.WriteKeyMaterial(nodedir.KeyMaterial{
+			SealKey: r.Backup.SealKey, GossipKey: r.founded.GossipKey, NodeKey: r.nodeKey, Cert: cert,
+			CA: r.founded.Authority.PEM(), Bundle: r.founded.Command.Cluster.Settings.Bundle,
+		}),
+		r.dir.WriteHints(r.cfg.Region, []nodedir.Hint{{Name: r.Name, Host: r.Advertise}}, r.out.Accounts),
+	)
+	if err != nil {
+		return err
+	}
+	r.out.ClusterID, r.out.Node, r.out.Dir, r.out.Backup, r.out.Of = r.cfg.ClusterID, r.cfg.Node, r.Dir, r.Backup.Name, r.Backup.Created
+	if !r.To.IsZero() {
+		r.out.Of = r.To.UTC()
+	}
+	r.out.JoinCommand, r.out.Endpoint, r.out.CAFile = r.cfg.JoinCommand(r.founded.Token.String()), r.cfg.Endpoint(), r.dir.Path(nodedir.FileCA)
+	return r.dir.WriteJSON(nodedir.FileNode, r.cfg)
+}

@@ -1,0 +1,201 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"time"
+
+	"hive/fsm"
+	"hive/gossip"
+	"hive/internal/tick"
+	"hive/node/admin"
+	"hive/raftnode"
+)
+
+// leaseState returns the leases that this node may extend: those on which the recorded and the wanted terms agree.
+func (l *Host) leaseState(v *fsm.View, recorded, wanted *fsm.LeaseTerms) State {
+	s := State{Term: min(recorded.Duration(), wanted.Duration())}
+	if recorded == nil {
+		return s
+	}
+	s.Peers, s.Guests = map[fsm.NodeID]string{}, map[fsm.InstanceID]Guest{}
+	ports := l.guests.Network.Ports()
+	gateways := Guest{Ports: ports[Gateways]}
+	for id, m := range fsm.Members.Scan(v, "") {
+		if gateways.Witnesses = append(gateways.Witnesses, id); id != l.cfg.Node {
+			s.Peers[id] = m.Addr
+		}
+	}
+	s.Guests[Gateways] = gateways
+	for id, witnesses := range recorded.Witnesses {
+		if !slices.Equal(witnesses, wanted.WitnessesOf(id)) {
+			continue
+		}
+		g := Guest{Ports: ports[id], Witnesses: witnesses}
+		for _, x := range fsm.VolumesOf(v, id) {
+			if !x.Multi { // other nodes take those over when the node's lease ends
+				g.Volumes = append(g.Volumes, x.ID)
+			}
+		}
+		s.Guests[id] = g
+	}
+	return s
+}
+
+// essential reports whether the other voters have no majority without this node.
+func (l *Host) essential(ctx context.Context) (bool, error) {
+	conf, err := l.cfg.Control.Configuration(ctx)
+	voters, votes := 0, false
+	for _, s := range conf.Servers {
+		if s.Suffrage == raftnode.Voter {
+			voters, votes = voters+1, votes || s.Node == l.cfg.Node
+		}
+	}
+	return votes && voters <= 2, err
+}
+
+// repeat calls step regularly until ctx ends. It rests while no guest depends on a lease.
+func (l *Host) repeat(ctx context.Context, step func()) {
+	for {
+		changed, dormant := l.changed(), l.dormant.Load()
+		step()
+		var wait <-chan time.Time
+		if !dormant {
+			changed, wait = nil, tick.After(ExtendEvery)
+		}
+		select {
+		case <-changed:
+		case <-wait:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// extend keeps the leases of single guests while the node's own is overdue, until ctx ends.
+func (l *Host) extend(ctx context.Context) {
+	failing := false
+	l.repeat(ctx, func() {
+		s, err := l.holder.Extend(ctx)
+		if errors.Is(err, ErrReplaced) { // an earlier daemon's keeper may still extend them
+			err = nil
+		}
+		if err != nil && !failing && ctx.Err() == nil {
+			l.cfg.Log.Error("the leases of guests cannot be extended", "err", err)
+		}
+		if failing = err != nil; !failing && !l.dormant.Load() {
+			l.noteGrants(s)
+		}
+	})
+}
+
+// noteGrants lets the volumes of guests with a lease answer reads.
+func (l *Host) noteGrants(s State) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if s.Renewed < l.renewed { // a renewal has replaced these leases
+		return
+	}
+	l.grants, l.volumes = s, map[fsm.VolumeID]time.Time{}
+	for _, g := range s.Guests {
+		for _, id := range g.Volumes {
+			if s.Daemon == l.holder.Daemon {
+				l.volumes[id] = Deadline(g.Until)
+			}
+		}
+	}
+	l.wakeLocked()
+}
+
+// report tells the other nodes, the routers and the status whether this node is without its lease. Gossip carries
+// that also when the cluster port or the disk fails.
+func (l *Host) report() {
+	unleased := !l.dormant.Load() && !l.holds() && time.Since(l.began) > fsm.LeaseTime
+	was := l.trouble.Load()
+	if !unleased && was == nil {
+		return
+	}
+	l.reannounce()
+	if unleased != (was != nil) {
+		if err := l.cfg.Announce(func(m *gossip.Meta) { m.Unleased = unleased }); err != nil {
+			l.cfg.Log.Warn("other nodes may learn late of this node's lease", "err", err)
+		}
+	}
+	if !unleased {
+		l.trouble.Store(nil)
+		return
+	}
+	now := admin.Trouble{Kind: admin.TroubleLease, Since: time.Now()}
+	if was != nil {
+		now.Since = was.Since
+	}
+	l.trouble.Store(&now)
+}
+
+// Troubles names the guests that are fenced, if the node is without its lease.
+func (l *Host) Troubles() []admin.Trouble {
+	known := l.trouble.Load()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if known == nil || l.holds() || len(l.running) == 0 {
+		return nil
+	}
+	t := *known
+	t.Cause, t.Total = l.failure, int64(len(l.running))
+	t.Instances = slices.DeleteFunc(slices.Clone(l.running), l.grants.Holds)
+	return []admin.Trouble{t}
+}
+
+// noteFailure keeps why the lease was not renewed, and which instances that concerns.
+func (l *Host) noteFailure(cause error) {
+	var running []fsm.InstanceID
+	err := l.cfg.Control.Recall(func(v *fsm.View) error {
+		running = runningOn(v, l.cfg.Node)
+		return nil
+	})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(running) > 0 && l.dormant.Swap(false) {
+		l.wakeLocked()
+	}
+	if l.failure = cause.Error(); err == nil { // otherwise the last list stays
+		l.running = running
+	}
+}
+
+func runningOn(v *fsm.View, node fsm.NodeID) (out []fsm.InstanceID) {
+	for id, i := range fsm.Instances.By(v, fsm.ByNode, string(node)) {
+		if i.Runs() {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
+// SetRoutes tells the routers those of the node's public addresses that have a lease.
+func (l *Host) SetRoutes(list []netip.Prefix) {
+	l.routes.Store(&list)
+	l.reannounce()
+}
+
+func (l *Host) reannounce() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	routes := l.routes.Load()
+	if routes == nil {
+		return
+	}
+	list := slices.Clone(*routes)
+	if !l.holds() {
+		granted := map[netip.Prefix]bool{}
+		for id, g := range l.grants.Guests {
+			for _, p := range g.Public {
+				granted[p] = l.grants.Holds(id)
+			}
+		}
+		list = slices.DeleteFunc(list, func(p netip.Prefix) bool { return !granted[p] })
+	}
+	l.guests.Advertise(list)
+}

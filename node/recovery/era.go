@@ -1,0 +1,200 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"hive/fsm"
+	"hive/gossip"
+	"hive/node/cluster"
+	"hive/node/internal/httpjson"
+	"hive/node/nodedir"
+	"hive/raftnode"
+)
+
+// fileRecovery has a recoveryOrder until it is carried out.
+const fileRecovery = "recovery.json"
+
+// recoveryOrder says how an era begins.
+type recoveryOrder struct {
+	Era   int64                      `json:"era"`
+	Heads map[fsm.GroupID]fsm.NodeID `json:"heads"` // whose log each group goes on with
+	Lost  []fsm.NodeID               `json:"lost"`
+	Seeds []string                   `json:"seeds"`          // gossip addresses of the survivors
+	Begun bool                       `json:"begun"`          // else the order is only known, and nothing follows from it
+	Done  map[fsm.GroupID]string     `json:"done,omitempty"` // where the group's old directory is
+}
+
+// Apply carries out an order to begin a new era. It continues where an earlier attempt was interrupted.
+func Apply(dir nodedir.Dir, node *nodedir.Config, groups []raftnode.Config, log *slog.Logger) error {
+	var order recoveryOrder
+	err := dir.ReadJSON(fileRecovery, &order)
+	if errors.Is(err, os.ErrNotExist) || err == nil && !order.Begun {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if order.Era <= node.Era {
+		return nil // Finish has yet to remove the lost members
+	}
+	if order.Done == nil {
+		order.Done = map[fsm.GroupID]string{}
+	}
+	for _, cfg := range groups {
+		id := cfg.Group
+		if _, done := order.Done[id]; done {
+			continue
+		}
+		if order.Heads[id] == node.Node {
+			cfg.Listener = idleListener{}
+			order.Done[id], err = raftnode.Refound(cfg)
+		} else {
+			order.Done[id], err = raftnode.SetAside(cfg.Dir)
+		}
+		if err != nil {
+			return fmt.Errorf("begin a new era: %w", err)
+		}
+		log.Warn("the group begins a new era", "group", id, "goes_on_with", order.Heads[id], "old_log", order.Done[id])
+		if err := dir.WriteJSON(fileRecovery, order); err != nil {
+			return err
+		}
+	}
+	node.Era, node.Seeds = order.Era, order.Seeds
+	return dir.RewriteConfig(func(c *nodedir.Config) { c.Era, c.Seeds = order.Era, order.Seeds })
+}
+
+// idleListener stands for the connections of a group that does not run.
+type idleListener struct{ net.Listener }
+
+// Finish removes the lost members once the control group has a leader again, and then forgets the order.
+func (c *Coordinator) Finish(ctx context.Context) error {
+	var order recoveryOrder
+	err := c.cfg.Dir.ReadJSON(fileRecovery, &order)
+	if errors.Is(err, os.ErrNotExist) || err == nil && !order.Begun {
+		return nil
+	}
+	for err == nil && order.Heads[fsm.ControlGroup] == c.cfg.Node {
+		attempt, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
+		failed := c.cfg.Registry.Recover(attempt, order.Era, order.Lost)
+		cancel()
+		if failed == nil {
+			c.cfg.Log.Warn("the cluster has recovered without a quorum", "era", order.Era, "lost", order.Lost)
+			break
+		}
+		c.cfg.Log.Warn("lost members are not removed yet", "err", failed)
+		select {
+		case <-time.After(retryEvery):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return errors.Join(err, c.cfg.Dir.Remove(fileRecovery))
+}
+
+// InOtherEra reports whether a node has not reached this node's era, as far as gossip tells.
+func (c *Coordinator) InOtherEra(node fsm.NodeID) bool {
+	if c.cfg.Era == 0 || node == c.cfg.Node {
+		return false
+	}
+	m, seen := c.cfg.Gossip.Member(node)
+	return !seen || m.Meta.Era != c.cfg.Era
+}
+
+// Run notices that others have begun a later era.
+func (c *Coordinator) Run(ctx context.Context) error {
+	for {
+		changed := c.cfg.Gossip.Changed()
+		for _, m := range c.cfg.Gossip.Members() {
+			if m.Meta.Era <= c.cfg.Era || m.State == gossip.Dead {
+				continue
+			}
+			err := c.enterEra(ctx, m)
+			if err == nil || ctx.Err() != nil {
+				return nil // the node ends
+			}
+			c.cfg.Log.Warn("the cluster has begun a new era, and this node cannot follow yet", "era", m.Meta.Era, "told_by", m.Node, "err", err)
+		}
+		select {
+		case <-changed:
+		case <-time.After(followEvery):
+		case <-ctx.Done():
+			return nil
+		}
+		select { // combines a burst of changes
+		case <-time.After(followPause):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// errEraPending is the answer of a node that cannot say yet who belongs to its era.
+var errEraPending = errors.New("it does not know its members yet")
+
+// enterEra follows into the era of another node if the cluster still lists this node. Otherwise this node ends for good, because its
+// data is that of a cluster that does not exist any more.
+func (c *Coordinator) enterEra(ctx context.Context, member gossip.Member) error {
+	var order recoveryOrder
+	if err := c.cfg.Dir.ReadJSON(fileRecovery, &order); err == nil && order.Era == member.Meta.Era {
+		return c.startEra(order)
+	}
+	// The roster also tells this node from a replacement with its name. Older versions answer only the question below.
+	if _, err := c.cfg.Guard.CheckRosters(ctx, []string{member.Meta.Addr}); err != nil || c.cfg.Guard.Evicted() {
+		return err
+	}
+	var have eraMembers
+	err := httpjson.Get(ctx, c.cfg.Client, "https://"+string(member.Node)+"/era", &have)
+	if httpjson.HasStatus(err, http.StatusForbidden) {
+		have, err = eraMembers{Era: member.Meta.Era, Members: []fsm.NodeID{member.Node}}, nil
+	}
+	if err != nil {
+		return err
+	}
+	if have.Era != member.Meta.Era {
+		return errEraPending
+	}
+	if slices.Contains(have.Members, c.cfg.Node) {
+		return c.startEra(recoveryOrder{Era: member.Meta.Era, Seeds: []string{member.Addr}})
+	}
+	c.cfg.Guard.Evict(member.Meta.Era)
+	return nil
+}
+
+// startEra has the node begin again in the order's era.
+func (c *Coordinator) startEra(order recoveryOrder) error {
+	order.Begun = true
+	if err := c.cfg.Dir.WriteJSON(fileRecovery, order); err != nil {
+		return err
+	}
+	c.cfg.Restart()
+	return nil
+}
+
+// eraMembers is the answer of GET /era: who belongs to the era that this node's state knows.
+type eraMembers struct {
+	Era     int64        `json:"era"`
+	Members []fsm.NodeID `json:"members"`
+}
+
+func (c *Coordinator) serveEra(w http.ResponseWriter, _ *http.Request) {
+	var out eraMembers
+	err := c.cfg.Control.Recall(func(v *fsm.View) error {
+		record, _ := fsm.TheCluster(v)
+		out.Era = record.Era
+		out.Members = cluster.MemberIDs(v)
+		return nil
+	})
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	httpjson.Write(w, c.cfg.Log, out)
+}

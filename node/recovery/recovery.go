@@ -1,0 +1,176 @@
+// Package recovery lets the survivors continue after a permanent loss of quorum, in a new generation called an era.
+//
+// For each Raft group, the survivor with the longest log continues alone, and the others set their logs aside and join
+// it. `hive recover` sends all survivors the same order. Each applies it during a restart, because the groups must be
+// closed. Gossip carries the era, so a survivor that missed the order follows, and a node that was given up stops.
+package recovery
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"time"
+
+	"hive/fsm"
+	"hive/gossip"
+	"hive/node/cluster"
+	"hive/node/internal/httpjson"
+	"hive/node/membership"
+	"hive/node/nodedir"
+	"hive/raftnode"
+)
+
+// Group is a Raft group that may have lost its quorum.
+type Group interface {
+	ID() fsm.GroupID
+	Recall(func(*fsm.View) error) error
+	Leader() (fsm.NodeID, bool)
+	LogEnd() (raftnode.Position, error)
+	Servers() ([]cluster.Server, error)
+}
+
+// Gossip reports the liveness and metadata of the nodes.
+type Gossip interface {
+	Alive(fsm.NodeID) bool
+	Changed() <-chan struct{}
+	Member(fsm.NodeID) (gossip.Member, bool)
+	Members() []gossip.Member
+}
+
+// Config has the dependencies of Coordinator.
+type Config struct {
+	Node     fsm.NodeID
+	Era      int64
+	Dir      nodedir.Dir
+	Control  Group
+	Groups   []Group // the control group first
+	Gossip   Gossip
+	Client   *http.Client // for the cluster port
+	Registry *cluster.Registry
+	Guard    *membership.Guard
+	Restart  func() // restarts the daemon, which then calls Apply
+	Log      *slog.Logger
+}
+
+// Coordinator plans recoveries and performs this node's part. It implements operator.Recovery.
+type Coordinator struct{ cfg Config }
+
+// New returns a new Coordinator.
+func New(cfg Config) *Coordinator { return &Coordinator{cfg: cfg} }
+
+// Register adds the routes of the cluster port.
+func (c *Coordinator) Register(mux *http.ServeMux) {
+	mux.HandleFunc("GET /era", c.serveEra)
+	mux.HandleFunc("GET /recovery", c.serveLogEnds)
+	mux.HandleFunc("POST /recovery", c.serveOrder)
+}
+
+const (
+	retryEvery  = 2 * time.Second
+	resendEvery = 100 * time.Millisecond // an order that a survivor has refused
+	followEvery = 10 * time.Second       // gossip does not signal every change
+	followPause = time.Second
+)
+
+// Begin has the survivors begin a new era without the lost nodes, which must be those that the operator was told of.
+func (c *Coordinator) Begin(ctx context.Context, lost []fsm.NodeID) error {
+	plan, err := c.Plan(ctx)
+	if err != nil {
+		return err
+	}
+	if plan.Refused != "" {
+		return errors.New(plan.Refused)
+	}
+	slices.Sort(lost)
+	if now := slices.Sorted(slices.Values(plan.Lost)); !slices.Equal(now, lost) {
+		return fmt.Errorf("other nodes are lost now than before (%v, not %v): look at the plan again", now, lost)
+	}
+	survivors, _, err := c.survey(ctx)
+	if err != nil {
+		return err
+	}
+	era := max(time.Now().Unix(), c.cfg.Era+1) // eras must rise, whatever the clock said at the last recovery
+	order := recoveryOrder{Era: era, Heads: map[fsm.GroupID]fsm.NodeID{}, Lost: lost}
+	for _, g := range plan.Groups {
+		order.Heads[g.Group] = g.Head
+	}
+	for _, s := range survivors {
+		order.Seeds = append(order.Seeds, s.Gossip)
+	}
+	// Nothing follows from an order until it is begun, so a failure here leaves the cluster as it is.
+	for _, begin := range []bool{false, true} {
+		order.Begun = begin
+		for _, s := range survivors {
+			if s.Node == c.cfg.Node {
+				continue
+			}
+			if err := c.sendOrder(ctx, s.Node, order); err != nil {
+				if !begin {
+					return fmt.Errorf("nothing was changed: %w", err)
+				}
+				c.cfg.Log.Warn("a survivor was not told to begin, and follows by itself", "node", s.Node, "err", err)
+			}
+		}
+	}
+	return c.startEra(order)
+}
+
+// detectionTimeout is how long a survivor has to notice by itself that others are lost. Nodes do not notice it at the same moment.
+const detectionTimeout = 20 * time.Second
+
+// sendOrder gives an order to another survivor. It asks again while that refuses to keep it. An order to begin is given once, as all have agreed.
+func (c *Coordinator) sendOrder(ctx context.Context, node fsm.NodeID, order recoveryOrder) error {
+	for end := time.Now().Add(detectionTimeout); ; {
+		err := httpjson.Post(ctx, c.cfg.Client, "https://"+string(node)+"/recovery", order, nil)
+		if order.Begun || !httpjson.HasStatus(err, http.StatusConflict) || time.Now().After(end) {
+			return err
+		}
+		select {
+		case <-time.After(resendEvery):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+// serveOrder keeps another survivor's order, or begins with it. It refuses one that this node knows to be wrong.
+func (c *Coordinator) serveOrder(w http.ResponseWriter, r *http.Request) {
+	var order recoveryOrder
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<20)).Decode(&order)
+	if err == nil {
+		err = c.checkOrder(order)
+	}
+	switch {
+	case err != nil:
+	case order.Begun:
+		err = c.startEra(order)
+	default:
+		err = c.cfg.Dir.WriteJSON(fileRecovery, order)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusConflict)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
+func (c *Coordinator) checkOrder(order recoveryOrder) error {
+	if order.Era <= c.cfg.Era {
+		return fmt.Errorf("era %d has begun here already", c.cfg.Era)
+	}
+	for _, id := range order.Lost {
+		if c.cfg.Gossip.Alive(id) {
+			return fmt.Errorf("%s is not lost: it is alive for %s", id, c.cfg.Node)
+		}
+	}
+	for _, g := range c.cfg.Groups {
+		if leader, ok := g.Leader(); !ok || !c.cfg.Gossip.Alive(leader) {
+			return nil
+		}
+	}
+	return errors.New("every Raft group has a leader: nothing has to be recovered")
+}
