@@ -111,11 +111,14 @@ const freezePatience = 30 * time.Second
 // CreateSnapshot makes a snapshot of a volume as it is now: what was flushed before is in it, what is written after the
 // answer is not.
 func (s *Service) CreateSnapshot(ctx context.Context, c *principal.Caller, in *ec2.CreateSnapshotInput) (*ec2.CreateSnapshotOutput, error) {
-	return s.CreateSnapshotFor(ctx, c, in, Errand{})
+	return s.CreateSnapshotFor(ctx, c, in, nil, "")
 }
 
-// CreateSnapshotFor is CreateSnapshot for another service of Hive.
-func (s *Service) CreateSnapshotFor(ctx context.Context, c *principal.Caller, in *ec2.CreateSnapshotInput, errand Errand) (*ec2.CreateSnapshotOutput, error) {
+// CreateSnapshotFor is CreateSnapshot for another service. It adds tags with the reserved prefix, and is idempotent
+// unless token is empty.
+func (s *Service) CreateSnapshotFor(
+	ctx context.Context, c *principal.Caller, in *ec2.CreateSnapshotInput, systemTags []fsm.Tag, token string,
+) (*ec2.CreateSnapshotOutput, error) {
 	id, err := base.RequiredID("vol", "volumeId", in.VolumeId)
 	if err != nil {
 		return nil, err
@@ -131,9 +134,9 @@ func (s *Service) CreateSnapshotFor(ctx context.Context, c *principal.Caller, in
 		return nil, err
 	}
 	want := fsm.Snapshot{Account: base.Account(c), Volume: fsm.VolumeID(id), Description: aws.ToString(in.Description)}
-	rows, err := s.freezeTogether(ctx, in.DryRun, errand.once(c, "CreateSnapshot", s.Now()), func(v *fsm.View) ([]snapshotRow, error) {
+	rows, err := s.freezeTogether(ctx, in.DryRun, serviceToken(c, "CreateSnapshot", token, s.Now()), func(v *fsm.View) ([]snapshotRow, error) {
 		_, err := ownVolume(v, want.Account, want.Volume)
-		return []snapshotRow{{want, slices.Concat(tags[types.ResourceTypeSnapshot], errand.Tags)}}, err
+		return []snapshotRow{{want, slices.Concat(tags[types.ResourceTypeSnapshot], systemTags)}}, err
 	})
 	if err != nil {
 		return nil, err

@@ -17,11 +17,13 @@ import (
 
 // CreateSnapshots makes snapshots of the volumes of an instance, all as they were at one moment: as after a loss of power. The instance runs on.
 func (s *Service) CreateSnapshots(ctx context.Context, c *principal.Caller, in *ec2.CreateSnapshotsInput) (*ec2.CreateSnapshotsOutput, error) {
-	return s.CreateSnapshotsFor(ctx, c, in, Errand{})
+	return s.CreateSnapshotsFor(ctx, c, in, nil, "")
 }
 
 // CreateSnapshotsFor is CreateSnapshots for another service of Hive.
-func (s *Service) CreateSnapshotsFor(ctx context.Context, c *principal.Caller, in *ec2.CreateSnapshotsInput, errand Errand) (*ec2.CreateSnapshotsOutput, error) {
+func (s *Service) CreateSnapshotsFor(
+	ctx context.Context, c *principal.Caller, in *ec2.CreateSnapshotsInput, systemTags []fsm.Tag, token string,
+) (*ec2.CreateSnapshotsOutput, error) {
 	if in.InstanceSpecification == nil {
 		return nil, base.Missing("InstanceSpecification")
 	}
@@ -40,7 +42,7 @@ func (s *Service) CreateSnapshotsFor(ctx context.Context, c *principal.Caller, i
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.freezeTogether(ctx, in.DryRun, errand.once(c, "CreateSnapshots", s.Now()), func(v *fsm.View) ([]snapshotRow, error) {
+	rows, err := s.freezeTogether(ctx, in.DryRun, serviceToken(c, "CreateSnapshots", token, s.Now()), func(v *fsm.View) ([]snapshotRow, error) {
 		volumes, err := chosenVolumes(v, base.Account(c), fsm.InstanceID(instance), spec)
 		var rows []snapshotRow
 		for _, x := range volumes {
@@ -50,7 +52,7 @@ func (s *Service) CreateSnapshotsFor(ctx context.Context, c *principal.Caller, i
 			if in.CopyTagsFromSource == types.CopyTagsFromSourceVolume {
 				row.tags = withTagsOf(v, x.ID, row.tags)
 			}
-			row.tags = slices.Concat(row.tags, errand.Tags)
+			row.tags = slices.Concat(row.tags, systemTags)
 			rows = append(rows, row)
 		}
 		return rows, err
@@ -111,7 +113,7 @@ func withTagsOf(v *fsm.View, id fsm.VolumeID, tags []fsm.Tag) []fsm.Tag {
 // none. choose says which, without ids. With a token that was used before, it returns the snapshots that were made then.
 func (s *Service) freezeTogether(ctx context.Context, dry *bool, token *fsm.ClientToken, choose func(*fsm.View) ([]snapshotRow, error)) (rows []snapshotRow, err error) {
 	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		once, made := madeFor(v, token)
+		once, made := snapshotsForToken(v, token)
 		if made != nil {
 			rows = made
 			return nil, nil

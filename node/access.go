@@ -53,7 +53,7 @@ func (g leased) ReadIndex(ctx context.Context) error {
 func (n *Node) newIdentity() *identity {
 	a := &identity{
 		users: iam.New(iam.Config{
-			Group: everywhere{hopeful{n.control}}, Sealer: n.box, Issuer: n.issuer, Services: n.descriptions(), Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+			Group: everywhere{hopeful{n.control}}, Sealer: n.box, Issuer: n.issuer, Services: n.opts.descriptions(), Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		}),
 		needs:      actions.New(n.cfg.Region, n.control.View),
 		keys:       access.NewKeys(leased{n.control}, n.box, n.clock.Now),
@@ -75,7 +75,7 @@ func (n *Node) issuer() string { return cmp.Or(n.tuning.Load().Issuer, "https://
 func (n *Node) newTrail() *cloudtrail.Trail {
 	return cloudtrail.New(cloudtrail.Config{
 		Group: n.control, Node: n.cfg.Node, Region: n.cfg.Region, Leader: n.runsSchedules, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
-		Services: n.descriptions(),
+		Services: n.opts.descriptions(),
 		Kept: func() (age time.Duration, events int64) {
 			t := n.tuning.Load()
 			return time.Duration(t.AuditDays) * 24 * time.Hour, t.AuditKeep

@@ -32,7 +32,7 @@ func (n *Node) openEC2(volumes *ebs.Manager, objects *s3.Service) (*ec2.Service,
 		Region: n.cfg.Region, Node: n.cfg.Node, Control: everywhere{hopeful{n.control}}, Nodes: n.hosts, NodesChanged: n.gossip.Changed, OtherZones: func() bool { return n.tuning.Load().OtherZones }, Storage: volumes, Keys: n.keys, Console: n.console, Screen: n.screen, Interrupt: n.interrupt, Variables: n.variables,
 		Objects: objectReader{objects}.open, Unpack: image.Unpack, ToRaw: toRaw, Store: exportStore{objects, n.cfg.Region}, Blocks: snapshotBlocks{volumes}, FromRaw: image.FromRaw, Scratch: n.dir.Path("scratch"), Room: n.scratchRoom, Leader: n.control.IsLeader,
 		Replicas: ebs.LogCopies, NodeLostAfter: nodeLostAfter, Stalled: stalledVolumes{n, volumes}.ask, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
-		Dictionary: uefivars.HostDictionary, Upgraded: n.gate.Upgraded, Trace: n.trace, MayUseKey: n.mayUseKey("ec2"),
+		Dictionary: uefivars.HostDictionary, Upgraded: n.gate.Upgraded, Trace: n.trace, MayUseKey: n.who.mayUseKey("ec2"),
 		ClosedDefaultVPC: func(v *fsm.View) bool { return n.tuning.At(v).Compat.ClosedDefaultVPC },
 		InstanceIDNames:  func(v *fsm.View) bool { return n.tuning.At(v).Compat.InstanceIDNames },
 	})

@@ -76,7 +76,7 @@ func (n *Node) maySendFlows(ctx context.Context, x fsm.FlowLog) error {
 	if err != nil {
 		return err
 	}
-	return n.mayAct(ctx, c, "logs:PutLogEvents", "arn:aws:logs:"+place+":log-group:"+x.Group+":log-stream:*")
+	return n.who.mayAct(ctx, c, "logs:PutLogEvents", "arn:aws:logs:"+place+":log-group:"+x.Group+":log-stream:*")
 }
 
 // flowsPerEvent keeps an event well below the largest message of NATS, 1 MiB.

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -12,126 +11,19 @@ import (
 	"time"
 
 	"hive/awsd"
-	"hive/awsd/api/autoscalingapi"
-	"hive/awsd/api/cloudtrailapi"
-	"hive/awsd/api/cloudwatchapi"
-	"hive/awsd/api/dlmapi"
-	"hive/awsd/api/ebsapi"
-	"hive/awsd/api/ec2api"
-	"hive/awsd/api/elbapi"
-	"hive/awsd/api/iamapi"
-	"hive/awsd/api/instanceconnectapi"
-	"hive/awsd/api/kmsapi"
-	"hive/awsd/api/rbinapi"
-	"hive/awsd/api/route53api"
-	"hive/awsd/api/s3api"
-	"hive/awsd/api/s3controlapi"
-	"hive/awsd/api/ssmapi"
-	"hive/awsd/api/stsapi"
-	"hive/awsd/api/taggingapi"
 	"hive/awsd/auth/idtoken"
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/ec2"
 	"hive/net/vpc"
 	"hive/node/cluster"
-	"hive/s3"
-	"hive/s3/batch"
-	"hive/service/autoscaling"
-	"hive/service/cloudtrail"
-	"hive/service/cloudwatch"
-	"hive/service/dlm"
-	"hive/service/elb"
-	"hive/service/iam"
 	"hive/service/iam/actions"
-	"hive/service/kms"
-	"hive/service/rbin"
-	"hive/service/route53"
-	"hive/service/ssm"
-	"hive/service/sts"
 )
 
 // drainTime is how long the front door waits for running requests when the node stops.
 const drainTime = 10 * time.Second
 
-// backends has the implementations of the AWS services.
-type backends struct {
-	objects *s3.Service
-	users   *iam.Service
-	tokens  *sts.Service
-	compute *ec2.Service
-	direct  *ec2.Direct
-	names   *route53.Service
-	trail   *cloudtrail.Trail
-	params  *ssm.Service
-	keys    *kms.Service
-	jobs    *batch.Service
-	watch   *cloudwatch.Service
-	scaling *autoscaling.Service
-	cycles  *dlm.Service
-	balance *elb.Service
-	bin     *rbin.Service
-}
-
-// control has the operations of S3 Control.
-type control struct {
-	*s3.Control
-	*batch.Service
-}
-
-// services returns Hive's AWS services. Everything that handles services generically reads this list, so a new
-// service is a new row.
-func (r *backends) services() []awsd.Service {
-	return []awsd.Service{
-		{
-			API: s3api.API(), Handlers: r.objects.Handlers(), Denied: r.objects.Denied, Region: r.objects.BucketRegion,
-			CrossOrigin: r.objects.CrossOrigin, Website: r.objects.Website, AccessPoint: r.objects.AccessPoint,
-			Control: &awsd.Service{API: s3controlapi.API(), Handlers: s3controlapi.Bind(control{s3.NewControl(r.objects), r.jobs})},
-		},
-		{API: iamapi.API(), Handlers: iamapi.Bind(r.users)},
-		{API: stsapi.API(), Handlers: stsapi.Bind(r.tokens)},
-		{API: ec2api.API(), Handlers: ec2api.Bind(r.compute)},
-		{API: ebsapi.API(), Handlers: ebsapi.Bind(r.direct)},
-		{API: route53api.API(), Handlers: route53api.Bind(r.names)},
-		{API: cloudtrailapi.API(), Handlers: cloudtrailapi.Bind(r.trail)},
-		{API: ssmapi.API(), Handlers: ssmapi.Bind(r.params)},
-		{API: kmsapi.API(), Handlers: kmsapi.Bind(r.keys)},
-		{API: cloudwatchapi.API(), Handlers: cloudwatchapi.Bind(r.watch)},
-		{API: autoscalingapi.API(), Handlers: autoscalingapi.Bind(r.scaling)},
-		{API: dlmapi.API(), Handlers: dlmapi.Bind(r.cycles)},
-		{API: elbapi.API(), Handlers: elbapi.Bind(r.balance)},
-		{API: rbinapi.API(), Handlers: rbinapi.Bind(r.bin)},
-		{API: instanceconnectapi.API(), Handlers: instanceconnectapi.Bind(ec2.NewInstanceConnect(r.compute))},
-		{API: taggingapi.API(), Handlers: taggingapi.Bind(ec2.NewTagging(r.compute, r.users))},
-	}
-}
-
-// Services returns the AWS services for generating documentation. Their handlers must not be called.
-func Services() []awsd.Service {
-	compute := ec2.New(ec2.Config{})
-	r := backends{s3.New(s3.Config{}), iam.New(iam.Config{}), &sts.Service{}, compute, ec2.NewDirect(compute, nil), route53.New(route53.Config{}), &cloudtrail.Trail{}, &ssm.Service{}, &kms.Service{}, &batch.Service{}, &cloudwatch.Service{}, autoscaling.New(autoscaling.Config{}), dlm.New(dlm.Config{}), elb.New(elb.Config{}), &rbin.Service{}}
-	return r.services()
-}
-
-// descriptions returns the values that describe the services.
-func (n *Node) descriptions() []*protocol.Service {
-	var out []*protocol.Service
-	for _, s := range append(Services(), n.opts.Services...) {
-		out = append(out, s.API.Service)
-	}
-	return out
-}
-
-func (n *Node) frontDoor(objects *s3.Service, compute *ec2.Service, direct *ec2.Direct, logs protocol.AccessLog, jobs *batch.Service) *awsd.Server {
-	who := n.who
-	names := route53.New(route53.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log})
-	params := ssm.New(ssm.Config{
-		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Sealer: n.box,
-		Keys: n.keys, MayUseKey: n.mayUseKey("ssm"), Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
-	})
-	bin := rbin.New(rbin.Config{Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader})
-	r := backends{objects, who.users, who.tokens, compute, direct, names, n.trail, params, n.kms, jobs, n.watch.service, n.scaling, n.lifecycles, n.balancing, bin}
-	services, needs := append(r.services(), n.opts.Services...), who.needs
+func (n *Node) frontDoor(services []awsd.Service, logs protocol.AccessLog) *awsd.Server {
+	who, needs := n.who, n.who.needs
 	for i := range services {
 		s := &services[i]
 		s.Access = needs.Access(s.API.Service.Name)

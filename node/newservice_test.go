@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,14 +21,16 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudtrail/types"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 
-	"hive/awsd"
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
+	"hive/fsm"
 	"hive/internal/awscall"
+	"hive/node"
 	"hive/node/admin"
 	"hive/node/cluster"
 	"hive/node/testcluster"
+	"hive/service"
 )
 
 // parcels is a made-up service. awsd/gen writes such a table, and the types below, for a real one.
@@ -62,6 +65,8 @@ type (
 
 // depot implements the service.
 type depot struct {
+	accounts atomic.Int64
+
 	mu      sync.Mutex // guards parcels
 	parcels []string
 }
@@ -85,8 +90,8 @@ func (d *depot) ListParcels(_ context.Context, _ *principal.Caller, in *ListParc
 	return &ListParcelsOutput{Parcels: rows, NextToken: next}, nil
 }
 
-// service returns everything that Hive knows of the service.
-func (d *depot) service() awsd.Service {
+// register returns the registration of the service. Its controller counts the accounts.
+func (d *depot) register(env service.Env) node.Service {
 	api := protocol.New(protocol.Service{
 		Title: "Parcels", Product: "Amazon Simple Parcel Service",
 		Audited: func(op string, _ bool) bool { return op == "SendParcel" },
@@ -106,7 +111,13 @@ func (d *depot) service() awsd.Service {
 	handlers := protocol.Handlers{}
 	protocol.Bind(handlers, "ListParcels", d.ListParcels)
 	protocol.Bind(handlers, "SendParcel", d.SendParcel)
-	return awsd.Service{API: api, Handlers: handlers}
+	count := func(context.Context) error {
+		return env.Control.View(func(v *fsm.View) error {
+			d.accounts.Store(int64(len(fsm.Accounts(v, ""))))
+			return nil
+		})
+	}
+	return node.Register(api, handlers, env.Controller("parcels", count, fsm.AccountTable))
 }
 
 // client calls the service with a user's key. Without a key it calls as the root user, through the admin socket.
@@ -145,7 +156,8 @@ func wantRefusal(t *testing.T, err error, code, message string) {
 // TestAServiceIsOneValue registers a service that no other file names. Everything that Hive does for services works for it.
 func TestAServiceIsOneValue(t *testing.T) {
 	t.Parallel()
-	c, ctx := testcluster.Start(t, 1, new(depot).service()), t.Context()
+	var d depot
+	c, ctx := testcluster.Start(t, 1, d.register), t.Context()
 	first := c.Nodes[0]
 
 	// The admin socket offers it.
@@ -194,6 +206,14 @@ func TestAServiceIsOneValue(t *testing.T) {
 	}
 	wantRefusal(t, dora.send(t, "eve"), "NotYourDepot", "The porter has no order. User: "+*user.User.Arn+
 		" is not authorized to perform: parcels:SendParcel because no identity-based policy allows the parcels:SendParcel action")
+
+	// Its controller runs on the leader and reads the state.
+	testcluster.Eventually(t, "the controller has seen the account", func() error {
+		if n := d.accounts.Load(); n != 1 {
+			return fmt.Errorf("%d accounts", n)
+		}
+		return nil
+	})
 
 	// The audit trail has the calls that its value names, refused ones too. Those are recorded a little later.
 	testcluster.Eventually(t, "the audit trail is complete", func() error {

@@ -45,3 +45,12 @@ func (x *notifications) test(ctx context.Context, target fsm.NotificationTarget)
 	}
 	return worker.Test(ctx, target)
 }
+
+// send sends a message to a notification target from this node.
+func (x *notifications) send(ctx context.Context, target fsm.NotificationTarget, body []byte) error {
+	worker := x.now.Load()
+	if worker == nil {
+		return errors.New("the services of this node are not running yet")
+	}
+	return worker.Send(ctx, target, body)
+}

@@ -13,11 +13,12 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service"
 )
 
 // mayList returns a function that tells whether a caller may list a bucket (s3:ListBucket).
-func (n *Node) mayList() func(ctx context.Context, c *principal.Caller, bucket, key string) (bool, error) {
-	may := n.may("ListObjectsV2")
+func (a *identity) mayList() func(ctx context.Context, c *principal.Caller, bucket, key string) (bool, error) {
+	may := a.may("ListObjectsV2")
 	return func(ctx context.Context, c *principal.Caller, bucket, key string) (bool, error) {
 		return may(ctx, c, &awss3.ListObjectsV2Input{Bucket: &bucket, Prefix: &key})
 	}
@@ -25,8 +26,8 @@ func (n *Node) mayList() func(ctx context.Context, c *principal.Caller, bucket, 
 
 // maySee returns a function that tells whether a caller may see the lock of a version. in is the input of the operation
 // that would read it.
-func (n *Node) maySee() func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
-	retention, hold := n.may("GetObjectRetention"), n.may("GetObjectLegalHold")
+func (a *identity) maySee() func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
+	retention, hold := a.may("GetObjectRetention"), a.may("GetObjectLegalHold")
 	return func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
 		if _, is := in.(*awss3.GetObjectRetentionInput); is {
 			return retention(ctx, c, in)
@@ -36,10 +37,10 @@ func (n *Node) maySee() func(ctx context.Context, c *principal.Caller, in any) (
 }
 
 // may returns a function that tells whether a caller may call an operation of S3 with an input.
-func (n *Node) may(operation string) func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
-	service, needs := s3api.API().Service, n.who.needs.Of("s3", operation)
+func (a *identity) may(operation string) func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
+	service, needs := s3api.API().Service, a.needs.Of("s3", operation)
 	return func(ctx context.Context, c *principal.Caller, in any) (bool, error) {
-		return granted(n.who.authorizer.Authorize(ctx, service, c, needs(c, in)))
+		return granted(a.authorizer.Authorize(ctx, service, c, needs(c, in)))
 	}
 }
 
@@ -53,27 +54,41 @@ func granted(err error) (bool, error) {
 
 // mayUseKey returns a function that tells whether a service may use a KMS key on behalf of a caller. For the delivery
 // of logs and reports, what the key's policy says about the service principal takes precedence over the account.
-func (n *Node) mayUseKey(service string) func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) {
+func (a *identity) mayUseKey(service string) func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) {
 	api := kmsapi.API().Service
 	return func(ctx context.Context, c *principal.Caller, use principal.KeyUse) (bool, error) {
 		if use.Key == "" && (c.Root || c.Anonymous) { // they have no policies that could deny
 			return true, nil
 		}
-		need, err := n.who.needs.KeyUse(service, c, use)
+		need, err := a.needs.KeyUse(service, c, use)
 		if err != nil {
 			return false, err
 		}
 		if c.Delivery != nil {
-			if effect, err := n.who.authorizer.DeliveryKeyEffect(c, need); err != nil || effect != policy.ImplicitDeny {
+			if effect, err := a.authorizer.DeliveryKeyEffect(c, need); err != nil || effect != policy.ImplicitDeny {
 				return effect == policy.Allow, err
 			}
 		}
 		caller := *c // the authorizer writes to it
-		return granted(n.who.authorizer.Authorize(ctx, api, &caller, []protocol.Access{need}))
+		return granted(a.authorizer.Authorize(ctx, api, &caller, []protocol.Access{need}))
 	}
 }
 
 // mayPutKeyPolicy is the lockout check of KMS.
-func (n *Node) mayPutKeyPolicy(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error) {
-	return n.who.authorizer.KeyPolicyAllows(v, c, x.Policy, n.who.needs.NextKeyPolicy(v, c, x))
+func (a *identity) mayPutKeyPolicy(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error) {
+	return a.authorizer.KeyPolicyAllows(v, c, x.Policy, a.needs.NextKeyPolicy(v, c, x))
+}
+
+// mayAct returns an error if a caller may not do an action on a resource. A denial has the wording of S3.
+func (a *identity) mayAct(ctx context.Context, c *principal.Caller, action, resource string) error {
+	caller := *c
+	return a.authorizer.Authorize(ctx, s3api.API().Service, &caller, []protocol.Access{{Action: action, Resource: resource}})
+}
+
+// client returns a service's operations for use by other services.
+func (a *identity) client(api *protocol.API, handlers protocol.Handlers) service.Client {
+	authorize := func(ctx context.Context, c *principal.Caller, operation string, in any) error {
+		return a.authorizer.Authorize(ctx, api.Service, c, a.needs.Of(api.Service.Name, operation)(c, in))
+	}
+	return service.Client{Handlers: handlers, Authorize: authorize}
 }

@@ -83,7 +83,7 @@ func (d *daemon) peerHandler() http.Handler {
 	mux.Handle("/volume/", &d.guests.volumeCalls)
 	mux.Handle("/instance/", &d.guests.instanceCalls)
 	mux.HandleFunc("GET /cpu-baseline/{name}", d.serveBaseline)
-	mux.Handle("/points/", d.watch.points)
+	mux.Handle("/points/", d.points)
 	mux.HandleFunc("GET /digest/{group}", d.serveDigest)
 	mux.HandleFunc("GET /health", d.serveHealth)
 	mux.HandleFunc("POST /observe/{what}", d.serveObserve)

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hive/awsd"
-	"hive/awsd/auth/access"
 	"hive/ec2"
 	"hive/fsm"
 	"hive/gossip"
@@ -40,11 +38,9 @@ import (
 	"hive/node/upgrade"
 	"hive/s3"
 	"hive/s3/replicate"
-	"hive/service/autoscaling"
+	"hive/service"
 	"hive/service/cloudtrail"
-	"hive/service/dlm"
-	"hive/service/elb"
-	"hive/service/kms"
+	"hive/service/cloudwatch/points"
 	"hive/service/kms/keystore"
 )
 
@@ -62,7 +58,7 @@ type Options struct {
 	Program         string                 // the file that this process runs, for Run's ErrRestart and for guests; "" if it is not hive
 
 	// Services are served in addition to Hive's own. Tests use them.
-	Services []awsd.Service
+	Services []func(service.Env) Service
 	// SystemClock replaces time.Now as the host's clock. Tests use it.
 	SystemClock func() time.Time
 }
@@ -111,18 +107,11 @@ func (d *daemon) open(ctx context.Context) (err error) {
 		}
 	}
 	d.keys = keystore.New(keystore.Config{Group: d.control, Sealer: d.box, Clock: d.clock.Now, Rand: rand.Reader})
-	d.kms = kms.New(kms.Config{
-		Region: d.cfg.Region, Control: everywhere{hopeful{d.control}}, Keys: d.keys, Clock: d.clock.Now, ExpiryClock: d.clock.Expiry, Rand: rand.Reader, Log: d.log, ReadPolicy: access.ReadKeyPolicy,
-		MayPutPolicy: d.mayPutKeyPolicy,
-	})
 	d.traces = trace.NewRecorder(string(d.cfg.Node), cluster.Version, d.log)
 	d.newClusterComponents(formerAddress)
 	d.newDataComponents()
 	d.who, d.trail = d.newIdentity(), d.newTrail()
-	d.watch = d.newWatching()
-	d.balancing = d.newBalancing()
-	d.scaling = d.newScaling()
-	d.lifecycles = d.newLifecycles()
+	d.points = d.newPoints()
 	d.operators = d.newOperators()
 	d.operator = d.operators.As(operator.Identity{Name: "operator", From: "admin socket"})
 	return nil
@@ -193,14 +182,10 @@ type Node struct {
 	shards     *placement.Shards
 	logs       *placement.Logs
 	keys       *keystore.Store
-	kms        *kms.Service
 	traces     *trace.Recorder
 	who        *identity
 	trail      *cloudtrail.Trail
-	watch      watching
-	scaling    *autoscaling.Service
-	lifecycles *dlm.Service
-	balancing  *elb.Service
+	points     *points.Store
 	operators  *operator.Service
 	operator   *operator.Operator // the operator as which clients of the admin socket act
 

@@ -56,6 +56,7 @@ type serviceSet struct {
 	accessLogs, jobs interface{ Run(context.Context) error }
 	front            *awsd.Server
 	listeners        []awsd.Listener
+	registered       []Service
 }
 
 // runServices starts the node's services once the cluster has formed.
@@ -95,11 +96,12 @@ func (n *Node) runServices(ctx context.Context, workers func(*serviceSet) []work
 	n.objects.Store(s3service)
 	logs := n.accessLogs()
 	jobs := n.batchJobs(s3service)
-	front := n.frontDoor(s3service, compute, direct, logs, jobs)
+	registered := n.awsServices(s3service, jobs, compute, direct)
+	front := n.frontDoor(endpoints(registered), logs)
 	if err := n.openInstances(volumes, compute, front); err != nil {
 		return errors.Join(err, closeAll(listeners), store.Close())
 	}
-	rows := workers(&serviceSet{store, volumes, s3service, compute, logs, jobs, front, listeners})
+	rows := workers(&serviceSet{store, volumes, s3service, compute, logs, jobs, front, listeners, registered})
 	n.awsAsRoot.set(asRoot(front, n.rootCaller))
 	err = runInOrder(ctx, n.log, 0, rows) // without a limit, because the store must not close under a worker
 	n.serving.set(nil)
@@ -151,7 +153,7 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	}
 	s3cfg := s3.Config{
 		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Index: index, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
-		MayList: n.mayList(), MaySee: n.maySee(), Agreed: n.timesync.ExpiryTime, Keys: n.keys,
+		MayList: n.who.mayList(), MaySee: n.who.maySee(), Agreed: n.timesync.ExpiryTime, Keys: n.keys,
 		PublicBuckets: func() bool { return n.tuning.Current().PublicBuckets },
 	}
 	var service *s3.Service
@@ -163,7 +165,7 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	if err != nil {
 		return nil, nil, fmt.Errorf("shard store: %w", err)
 	}
-	s3cfg.Blobs, s3cfg.MayUseKey = store, n.mayUseKey("s3")
+	s3cfg.Blobs, s3cfg.MayUseKey = store, n.who.mayUseKey("s3")
 	service = s3.New(s3cfg)
 	n.who.authorizer.ObjectTags, n.who.authorizer.ObjectACL = service.ObjectTags, service.ObjectACL
 	handler := store.Handler()

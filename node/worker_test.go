@@ -12,24 +12,27 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/internal/supervise"
+	"hive/node"
 	"hive/node/admin"
 	"hive/node/diagnosis"
 	"hive/node/testcluster"
+	"hive/service"
 )
 
 func TestEveryNodeReportsAQuarantine(t *testing.T) {
 	t.Parallel()
 	var rev atomic.Uint64
-	service := new(depot).service()
+	parcels := new(depot).register(service.Env{})
+	parcels.Controllers = nil
 	// A request's context carries the node's supervisor, as that of a worker does.
-	protocol.Bind(service.Handlers, "SendParcel",
+	protocol.Bind(parcels.Handlers, "SendParcel",
 		func(ctx context.Context, _ *principal.Caller, in *SendParcelInput) (*SendParcelOutput, error) {
 			current := func() (uint64, error) { return rev.Load(), nil }
 			supervise.Do(ctx, supervise.Record("parcel", *in.To, 0, current), func() { panic("torn") })
 			supervise.Go(ctx, "courier", func() { panic("lost") })
 			return &SendParcelOutput{}, nil
 		})
-	c := testcluster.Start(t, 2, service)
+	c := testcluster.Start(t, 2, func(service.Env) node.Service { return parcels })
 	c.ExpectPanics.Store(true)
 	root := rootOf(t, c)
 	root.Endpoint, root.Region = endpoint(c), testcluster.Region

@@ -76,7 +76,6 @@ func (d *daemon) workerTable() []worker {
 				restartable("ec2-controller", s.compute.Run),
 				restartable("iam-last-used", d.who.uses.Run),
 				restartable("audit-trail", d.trail.Run),
-				restartable("kms", d.kms.Run),
 				restartable("s3-lifecycle", d.lifecycle(s.objects, s.store).Run),
 				restartable("leader-records", reconcile.Loop{
 					Name: "leader-records", Log: d.log, Interval: time.Second, Reconcile: d.recordLeaders,
@@ -88,13 +87,9 @@ func (d *daemon) workerTable() []worker {
 				restartable("s3-batch", s.jobs.Run),
 				restartable("s3-inventory", d.inventories(s.objects).Run),
 				restartable("s3-replication", d.replication(s.objects, s.front).Run),
-				failStop("metric-store", d.watch.points.Run),
+				failStop("metric-store", d.points.Run),
 				restartable("instance-metrics", d.measure),
-				restartable("bucket-metrics", d.measureBuckets(s.objects)),
-				restartable("alarms", d.watch.service.Run),
-				restartable("auto-scaling", d.scaling.Run),
-				restartable("dlm", d.lifecycles.Run),
-				restartable("elb", d.balancing.Run),
+				restartable("service-controllers", runControllers(s.registered)),
 				selfSupervised("console", d.runConsole(s.front)),
 			)
 			if len(s.listeners) > 0 {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -26,6 +27,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/fsm/fsmtest"
+	"hive/service"
 	"hive/service/iam/actions"
 )
 
@@ -200,5 +202,21 @@ func WantAnswer(t testing.TB, what string, err error, code, message string) {
 	var answer smithy.APIError
 	if !errors.As(err, &answer) || answer.ErrorCode() != code || answer.ErrorMessage() != message {
 		t.Errorf("%s: answered %v, want %s: %s", what, err, code, message)
+	}
+}
+
+// Env returns the dependencies of a service on the leader.
+func (r *Rig) Env() service.Env {
+	return service.Env{
+		Region: Region, Control: r.Group, Leads: func() bool { return true }, Clock: r.Now, ExpiryClock: r.Now,
+		Rand: Random(), Log: slog.New(slog.NewTextHandler(r.T.Output(), nil)),
+	}
+}
+
+// NoError ends the test if err is not nil.
+func (r *Rig) NoError(err error) {
+	r.T.Helper()
+	if err != nil {
+		r.T.Fatal(err)
 	}
 }

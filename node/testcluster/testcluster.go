@@ -17,12 +17,12 @@ import (
 	"testing"
 	"time"
 
-	"hive/awsd"
 	"hive/node"
 	"hive/node/admin"
 	"hive/node/backup/archive"
 	"hive/node/bootstrap"
 	"hive/node/cluster"
+	"hive/service"
 )
 
 // Region and zone of every test cluster.
@@ -41,7 +41,7 @@ type Cluster struct {
 	// ExpectPanics keeps the panic of a supervised worker from failing the test.
 	ExpectPanics atomic.Bool
 
-	services []awsd.Service
+	services []func(service.Env) node.Service
 }
 
 // Node is one node, which can be stopped and started again.
@@ -60,7 +60,7 @@ type Node struct {
 }
 
 // Start forms a cluster of n nodes and waits until all of them serve. The given services run beside Hive's own.
-func Start(t testing.TB, n int, services ...awsd.Service) *Cluster {
+func Start(t testing.TB, n int, services ...func(service.Env) node.Service) *Cluster {
 	t.Helper()
 	c := prepare(t, n, services)
 	first := c.Nodes[0]
@@ -101,7 +101,7 @@ func RestoreAt(t testing.TB, n int, from *archive.Opened, to time.Time) (*Cluste
 }
 
 // prepare finds directories and addresses for n nodes.
-func prepare(t testing.TB, n int, services []awsd.Service) *Cluster {
+func prepare(t testing.TB, n int, services []func(service.Env) node.Service) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, services: services}
 	base, err := os.MkdirTemp("", "tc") // short, because a socket's path is limited

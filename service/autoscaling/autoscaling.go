@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service"
 )
 
 // Compute has the operations of EC2. Those that can use KMS keys act as the group's role.
@@ -34,22 +34,13 @@ type Compute interface {
 	Impaired(ctx context.Context, account fsm.AccountID) (map[fsm.InstanceID]time.Duration, error)
 }
 
-// Config is what a Service needs.
+// Config has the dependencies of a Service.
 type Config struct {
-	Region  string
-	Control operation.Group // the control group
-	Leads   func() bool     // whether this node leads it, and so keeps the groups at their sizes
-	Changed func(...fsm.AnyTable) <-chan struct{}
+	service.Env
 	Compute Compute
 	Types   InstanceTypes
 	Metrics Metrics
 	Targets Targets
-	Roles   Roles
-	Clock   func() time.Time
-	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
-	ExpiryClock func() time.Time
-	Rand        io.Reader // safe for concurrent use
-	Log         *slog.Logger
 }
 
 // Service answers the operations: one method for each.
@@ -60,9 +51,6 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	if cfg.ExpiryClock == nil {
-		cfg.ExpiryClock = cfg.Clock
-	}
 	return &Service{cfg, operation.NewSteps(cfg.Control, autoscalingapi.API().Service, refusal)}
 }
 

@@ -29,8 +29,8 @@ func BenchmarkALookAtManyGroups(b *testing.B) {
 		}
 	})
 	r.Must(cmds...)
-	r.scaling.lookAtAll(b.Context(), &r.seen)
+	r.NoError(r.scaling.reconcileAll(b.Context(), &r.seen))
 	for b.Loop() {
-		r.scaling.lookAtAll(b.Context(), &r.seen)
+		r.NoError(r.scaling.reconcileAll(b.Context(), &r.seen))
 	}
 }

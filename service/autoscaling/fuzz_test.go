@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/fsm"
+	"hive/service"
 )
 
 func FuzzAdjustment(f *testing.F) {
@@ -44,7 +45,7 @@ func FuzzTargetTracking(f *testing.F) {
 		if checkTarget(config) != nil || math.IsNaN(value) {
 			return
 		}
-		s := &Service{cfg: Config{Clock: time.Now, Metrics: &rig{values: []float64{value}}}}
+		s := &Service{cfg: Config{Env: service.Env{Clock: time.Now}, Metrics: &rig{values: []float64{value}}}}
 		g := &fsm.ScalingGroup{Desired: 4, Definition: []byte("{}")}
 		policy := &sdk.PutScalingPolicyInput{TargetTrackingConfiguration: config}
 		n, _, err := s.aim(t.Context(), g, nil, &fsm.ScalingPart{}, policy)

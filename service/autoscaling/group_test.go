@@ -142,7 +142,7 @@ func TestALostInstanceIsReplaced(t *testing.T) {
 func TestALaunchHappensOnce(t *testing.T) {
 	r := newRig(t)
 	r.create("web", 1, 1, 1)
-	r.scaling.lookAtAll(t.Context(), &r.seen) // records the launch
+	r.NoError(r.scaling.reconcileAll(t.Context(), &r.seen)) // records the launch
 	var a fsm.ScalingActivity
 	var g fsm.ScalingGroup
 	r.View(func(v *fsm.View) {
@@ -173,7 +173,7 @@ func TestALaunchHappensOnce(t *testing.T) {
 
 	// What was given up is not launched by a leader that does not know it yet.
 	r.create("other", 0, 1, 1)
-	r.scaling.lookAtAll(t.Context(), &r.seen)
+	r.NoError(r.scaling.reconcileAll(t.Context(), &r.seen))
 	r.View(func(v *fsm.View) {
 		for _, a = range fsm.ScalingActivities.Scan(v, fsm.Key(ec2test.AliceID, "other", "")) {
 		}

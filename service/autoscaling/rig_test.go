@@ -65,9 +65,11 @@ func newRig(t testing.TB) *rig {
 		Region: ec2test.Region, Node: "n-node1", Control: r.Group, Nodes: func() []ec2.NodeInfo { return nodes }, Leader: func() bool { return true }, Replicas: 3, Clock: r.Now, Rand: ec2test.Random(), Log: log,
 		Scratch: t.TempDir(),
 	})
-	r.elb = elb.New(elb.Config{Region: ec2test.Region, Control: r.Group, Network: r.ec2, Clock: r.Now, Rand: ec2test.Random(), Log: log})
+	r.elb = elb.New(elb.Config{Env: r.Env(), Network: r.ec2})
 	r.iam = iam.New(iam.Config{Group: r.Group, Clock: r.Now, Rand: ec2test.Random(), Log: log})
-	r.scaling = New(Config{Region: ec2test.Region, Control: r.Group, Leads: func() bool { return true }, Changed: r.Group.Changed, Compute: r, Types: r.ec2, Metrics: r, Targets: r.elb, Roles: r.iam, Clock: r.Now, Rand: ec2test.Random(), Log: log})
+	env := r.Env()
+	env.LinkRole = r.iam.EnsureLinkedRole
+	r.scaling = New(Config{Env: env, Compute: r, Types: r.ec2, Metrics: r, Targets: r.elb})
 	r.Serve(r.ec2)
 	door := awsd.New(awsd.Config{Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{}, Services: []awsd.Service{
 		{API: autoscalingapi.API(), Handlers: autoscalingapi.Bind(r.scaling), Access: actions.New(ec2test.Region, r.Group.View).Access("autoscaling")},
@@ -163,8 +165,8 @@ func (r *rig) Impaired(context.Context, fsm.AccountID) (map[fsm.InstanceID]time.
 	return maps.Clone(r.impaired), nil
 }
 
-// Put implements Metrics.
-func (r *rig) Put(_ context.Context, _ fsm.AccountID, group string, _ time.Time, values map[string]float64) error {
+// PutGroupMetrics implements Metrics.
+func (r *rig) PutGroupMetrics(_ context.Context, _ fsm.AccountID, group string, _ time.Time, values map[string]float64) error {
 	r.sizes = fmt.Sprint(group, " ", values)
 	return nil
 }
@@ -183,7 +185,7 @@ func (r *rig) settle() {
 	r.T.Helper()
 	for range 100 {
 		changed := r.Group.Changed()
-		r.scaling.lookAtAll(r.T.Context(), &r.seen)
+		r.NoError(r.scaling.reconcileAll(r.T.Context(), &r.seen))
 		r.nodesWork()
 		select {
 		case <-changed:

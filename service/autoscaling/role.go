@@ -10,12 +10,6 @@ import (
 	"hive/fsm"
 )
 
-// Roles creates service-linked roles.
-type Roles interface {
-	// EnsureLinkedRole creates an account's default role for a service, unless it exists.
-	EnsureLinkedRole(ctx context.Context, account fsm.AccountID, service string) error
-}
-
 // Launcher is the identity with which a group launches and starts instances.
 type Launcher struct {
 	Account fsm.AccountID
@@ -48,7 +42,7 @@ func checkRole(v *fsm.View, owner fsm.AccountID, arn *string) error {
 
 // linkRole creates the account's default service-linked role if it is missing. Policies of keys and other resources name that role.
 func (s *Service) linkRole(ctx context.Context, owner fsm.AccountID) error {
-	err := s.cfg.Roles.EnsureLinkedRole(ctx, owner, principal.ScalingService)
+	err := s.cfg.LinkRole(ctx, owner, principal.ScalingService)
 	if codeOf(err) == "LimitExceeded" {
 		return bad("LimitExceeded", "The account has no room for the role %s: delete another role.", defaultRoleARN(owner))
 	}

@@ -9,13 +9,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/internal/supervise"
-	"hive/internal/tick"
+	"hive/service"
 )
 
 const (
-	// lookEvery is the time between two looks at all groups. They are also looked at when something has changed.
-	lookEvery = 10 * time.Second
 	// maxAtOnce is how many instances of a group one look launches or terminates, so that a large group does not hold up the others.
 	maxAtOnce = 10
 	// maxChanges is how many instances one decision changes.
@@ -24,21 +23,12 @@ const (
 	maxHistory = 200
 )
 
-// Run keeps the groups of all accounts at their sizes where this node leads, until ctx ends.
-func (s *Service) Run(ctx context.Context) error {
-	seen := &checks{}
-	for {
-		changed := s.cfg.Changed(fsm.ScalingGroups, fsm.ScalingMembers, fsm.ScalingActivities, fsm.ScalingParts, fsm.Instances, fsm.TargetGroups, fsm.TargetHealths)
-		if s.cfg.Leads() {
-			s.lookAtAll(ctx, seen)
-		}
-		select {
-		case <-tick.After(lookEvery):
-		case <-changed:
-		case <-ctx.Done():
-			return nil
-		}
-	}
+// Controller returns the loop that keeps all groups at their desired capacity.
+func (s *Service) Controller() reconcile.Loop {
+	var seen checks
+	return s.cfg.Controller("auto-scaling", func(ctx context.Context) error { return s.reconcileAll(ctx, &seen) },
+		fsm.ScalingGroups, fsm.ScalingMembers, fsm.ScalingActivities, fsm.ScalingParts,
+		fsm.Instances, fsm.TargetGroups, fsm.TargetHealths)
 }
 
 // checks are the instances whose status checks fail, by account. They are asked for again after a while.
@@ -48,8 +38,8 @@ type checks struct {
 	judged time.Time // when policies were last looked at
 }
 
-// lookAtAll brings each group nearer to what it is to be.
-func (s *Service) lookAtAll(ctx context.Context, seen *checks) {
+// reconcileAll brings each group nearer to what it is to be.
+func (s *Service) reconcileAll(ctx context.Context, seen *checks) error {
 	var all []fsm.ScalingGroup
 	err := s.cfg.Control.View(func(v *fsm.View) error {
 		for _, g := range fsm.ScalingGroups.Scan(v, "") {
@@ -60,9 +50,9 @@ func (s *Service) lookAtAll(ctx context.Context, seen *checks) {
 		return nil
 	})
 	if err != nil {
-		return // the state is closed
+		return err
 	}
-	if now := s.cfg.Clock(); now.Sub(seen.at).Abs() >= lookEvery/2 {
+	if now := s.cfg.Clock(); now.Sub(seen.at).Abs() >= service.ResyncInterval/2 {
 		seen.at, seen.failed = now, map[fsm.AccountID]map[fsm.InstanceID]time.Duration{}
 	}
 	judges := s.cfg.Clock().Sub(seen.judged).Abs() >= judgeEvery
@@ -71,7 +61,7 @@ func (s *Service) lookAtAll(ctx context.Context, seen *checks) {
 	}
 	for _, g := range all {
 		if ctx.Err() != nil {
-			return
+			return ctx.Err()
 		}
 		current := fsm.ScalingGroups.Revision(s.cfg.Control, g.Key())
 		group := supervise.Record("Auto Scaling group", string(g.Account)+"/"+g.Name, g.Rev, current)
@@ -81,6 +71,7 @@ func (s *Service) lookAtAll(ctx context.Context, seen *checks) {
 		}
 		supervise.Do(ctx, group, func() { s.reconcile(ctx, g, seen) })
 	}
+	return nil
 }
 
 // applyPolicies publishes a group's metrics and evaluates its scaling policies.

@@ -24,8 +24,8 @@ import (
 
 // Metrics reads metrics of accounts, and keeps those of groups.
 type Metrics interface {
-	// Put keeps the values that the metrics of a group have now.
-	Put(ctx context.Context, account fsm.AccountID, group string, at time.Time, values map[string]float64) error
+	// PutGroupMetrics keeps the values that the metrics of a group have now.
+	PutGroupMetrics(ctx context.Context, account fsm.AccountID, group string, at time.Time, values map[string]float64) error
 	GetMetricData(ctx context.Context, c *principal.Caller, in *cloudwatch.GetMetricDataInput) (*cloudwatch.GetMetricDataOutput, error)
 }
 
@@ -273,7 +273,7 @@ func (s *Service) measure(ctx context.Context, g *fsm.ScalingGroup) error {
 		return err
 	}
 	maps.DeleteFunc(all, func(name string, _ float64) bool { return !slices.Contains(g.Metrics, name) })
-	return s.cfg.Metrics.Put(ctx, g.Account, g.Name, s.cfg.Clock(), all)
+	return s.cfg.Metrics.PutGroupMetrics(ctx, g.Account, g.Name, s.cfg.Clock(), all)
 }
 
 // alarmed is the process that follows alarms and metrics.

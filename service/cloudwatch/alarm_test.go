@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -117,10 +116,9 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: ec2test.New(t), points: &memory{}, deeds: &deeds{}, now: time.Now().Truncate(time.Hour)}
-	r.Service = New(Config{
-		Region: ec2test.Region, Control: r.Group, Leads: func() bool { return true }, Points: r.points, Actions: r.deeds,
-		Clock: func() time.Time { return r.now }, Rand: rand.Reader, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-	})
+	env := r.Env()
+	env.Clock, env.Rand = func() time.Time { return r.now }, rand.Reader
+	r.Service = New(Config{Env: env, Points: r.points, Actions: r.deeds})
 	door := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
 		Services: []awsd.Service{{API: cloudwatchapi.API(), Handlers: cloudwatchapi.Bind(r.Service), Access: actions.New(ec2test.Region, r.Group.View).Access("monitoring")}},
@@ -154,8 +152,8 @@ func (r *rig) wait(minutes int, value float64) {
 			r.T.Fatal(err)
 		}
 		r.now = r.now.Add(time.Minute)
-		r.look(r.T.Context(), map[fsm.AlarmID]int64{})
-		r.look(r.T.Context(), map[fsm.AlarmID]int64{}) // does the actions of the first look
+		r.NoError(r.evaluateAll(r.T.Context(), map[fsm.AlarmID]int64{}))
+		r.NoError(r.evaluateAll(r.T.Context(), map[fsm.AlarmID]int64{})) // does the actions of the first look
 	}
 }
 
@@ -242,7 +240,7 @@ func TestAnAlarmCanBeSetTaggedSilencedAndDeleted(t *testing.T) {
 		if _, err := r.alice.SetAlarmState(ctx, &sdk.SetAlarmStateInput{AlarmName: in.AlarmName, StateValue: state, StateReason: aws.String("test")}); err != nil {
 			t.Fatal(err)
 		}
-		r.look(ctx, map[fsm.AlarmID]int64{})
+		r.NoError(r.evaluateAll(ctx, map[fsm.AlarmID]int64{}))
 	}
 	set(types.StateValueAlarm)
 	if got := fmt.Sprint(r.deeds.done); got != "[stop i-1]" {

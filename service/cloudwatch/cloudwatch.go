@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"net/http"
 	"time"
 
@@ -16,6 +14,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service"
 	"hive/service/cloudwatch/points"
 )
 
@@ -26,17 +25,11 @@ type Points interface {
 	List(ctx context.Context, account, namespace, name string, since time.Time) (points.Reading[points.Listed], error)
 }
 
-// Config is what a Service needs.
+// Config has the dependencies of a Service.
 type Config struct {
-	Region  string
-	Control operation.Group // the control group
-	Leads   func() bool     // whether this node leads it, and so evaluates the alarms
-	Changed func(...fsm.AnyTable) <-chan struct{}
+	service.Env
 	Points  Points
 	Actions Actions
-	Clock   func() time.Time
-	Rand    io.Reader // safe for concurrent use
-	Log     *slog.Logger
 }
 
 // Service answers the operations: one method for each.

@@ -19,6 +19,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service"
 	"hive/service/cloudwatch/points"
 )
 
@@ -46,7 +47,7 @@ func sparse(ctx context.Context, length time.Duration, expressions ...string) *e
 		queries = append(queries, types.MetricDataQuery{Id: aws.String(fmt.Sprint("e", i)), Expression: &text})
 	}
 	end := sunday.Add(length)
-	s := &Service{cfg: Config{Points: store, Clock: func() time.Time { return end }}}
+	s := &Service{cfg: Config{Points: store, Env: service.Env{Clock: func() time.Time { return end }}}}
 	return s.newEvaluation(ctx, "1", queries, span{from: sunday.Unix(), to: end.Unix()})
 }
 

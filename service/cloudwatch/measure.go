@@ -1,6 +1,8 @@
 package cloudwatch
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -113,13 +115,21 @@ func Checked(i fsm.Instance, at time.Time, system, guest bool) (out []points.Poi
 	return out
 }
 
-// Sized returns the points of AWS/AutoScaling for a group and a minute, from the values of its metrics.
-func Sized(account, group string, at time.Time, values map[string]float64) (out []points.Point) {
+// PutGroupMetrics stores the metrics of an Auto Scaling group, with a single replica if necessary.
+func (s *Service) PutGroupMetrics(
+	ctx context.Context, account fsm.AccountID, group string, at time.Time, values map[string]float64,
+) error {
+	var all []points.Point
+	dimensions := []points.Dimension{{Name: "AutoScalingGroupName", Value: group}}
 	for name, value := range values {
-		out = append(out, points.Point{
-			Series: points.Series{Account: account, Namespace: "AWS/AutoScaling", Name: name, Dimensions: []points.Dimension{{Name: "AutoScalingGroupName", Value: group}}},
+		all = append(all, points.Point{
+			Series: points.Series{Account: string(account), Namespace: "AWS/AutoScaling", Name: name, Dimensions: dimensions},
 			Unit:   "None", Time: at.Truncate(time.Minute).Unix(), Set: points.Sampled([]points.Value{{Value: value, Count: 1}}),
 		})
 	}
-	return out
+	err := s.cfg.Points.Put(ctx, all)
+	if errors.Is(err, points.ErrOneCopy) || errors.Is(err, points.ErrClosed) {
+		return nil
+	}
+	return err
 }

@@ -14,38 +14,25 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/internal/supervise"
-	"hive/internal/tick"
+	"hive/service"
 	"hive/service/cloudwatch/points"
 )
 
-// lookEvery is the time between two looks at all alarms. One whose period is longer is evaluated once for each minute all the same.
-const lookEvery = 10 * time.Second
-
 // accountShare is the time that one account's alarms get in a pass, so that they cannot delay those of others.
-const accountShare = lookEvery
+const accountShare = service.ResyncInterval
 
-// Run evaluates the alarms of all accounts where this node leads, and does their actions, until ctx ends.
-func (s *Service) Run(ctx context.Context) error {
-	judged := map[fsm.AlarmID]int64{} // the period after which an alarm was last evaluated, and its revision
-	for {
-		changed := s.cfg.Changed(fsm.Alarms)
-		if s.cfg.Leads() {
-			s.look(ctx, judged)
-		} else {
-			clear(judged)
-		}
-		select {
-		case <-tick.After(lookEvery):
-		case <-changed:
-		case <-ctx.Done():
-			return nil
-		}
-	}
+// Controller returns the loop that evaluates each alarm once a minute and executes its actions.
+func (s *Service) Controller() reconcile.Loop {
+	evaluated := map[fsm.AlarmID]int64{} // the minute of an alarm's last evaluation, plus its revision
+	loop := s.cfg.Controller("alarms", func(ctx context.Context) error { return s.evaluateAll(ctx, evaluated) }, fsm.Alarms)
+	loop.Reset = func() { clear(evaluated) }
+	return loop
 }
 
-// look evaluates the alarms for which a period has ended, or whose definition is new.
-func (s *Service) look(ctx context.Context, judged map[fsm.AlarmID]int64) {
+// evaluateAll evaluates the alarms for which a period has ended, or whose definition is new.
+func (s *Service) evaluateAll(ctx context.Context, judged map[fsm.AlarmID]int64) error {
 	var all []fsm.Alarm
 	err := s.cfg.Control.View(func(v *fsm.View) error {
 		for _, x := range fsm.Alarms.Scan(v, "") {
@@ -54,7 +41,7 @@ func (s *Service) look(ctx context.Context, judged map[fsm.AlarmID]int64) {
 		return nil
 	})
 	if err != nil {
-		return // the state is closed
+		return err
 	}
 	// Those that have waited longest come first, so that an account over its share still has all alarms evaluated.
 	slices.SortStableFunc(all, func(a, b fsm.Alarm) int {
@@ -63,7 +50,7 @@ func (s *Service) look(ctx context.Context, judged map[fsm.AlarmID]int64) {
 	spent := map[fsm.AccountID]time.Duration{}
 	for _, x := range all {
 		if ctx.Err() != nil {
-			return
+			return ctx.Err()
 		}
 		if spent[x.Account] >= accountShare {
 			continue
@@ -75,6 +62,7 @@ func (s *Service) look(ctx context.Context, judged map[fsm.AlarmID]int64) {
 		})
 		spent[x.Account] += s.cfg.Clock().Sub(started)
 	}
+	return nil
 }
 
 // handleAlarm executes an alarm's pending actions, and evaluates it if that is due.

@@ -50,7 +50,7 @@ func TestABrokenAlarmAffectsNoOther(t *testing.T) {
 	}
 	check := func(quarantined int, want ...string) {
 		t.Helper()
-		r.look(ctx, map[fsm.AlarmID]int64{})
+		r.NoError(r.evaluateAll(ctx, map[fsm.AlarmID]int64{}))
 		var got []string
 		r.View(func(v *fsm.View) {
 			for _, x := range fsm.Alarms.Scan(v, "") {

@@ -129,7 +129,7 @@ func excluded(v *fsm.View, x *fsm.Volume, not *types.Exclusions) bool {
 }
 
 // recent returns the volumes of which a default policy needs no snapshot now, because there is one already, whoever took it.
-func (e *errand) recent(v *fsm.View) map[fsm.VolumeID]bool {
+func (e *execution) recent(v *fsm.View) map[fsm.VolumeID]bool {
 	out := map[fsm.VolumeID]bool{}
 	if e.Default == "" {
 		return out

@@ -6,10 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"net/http"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
@@ -18,6 +15,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service"
 )
 
 // Principal is the service in the trust policies of roles.
@@ -33,18 +31,10 @@ type Compute interface {
 	Do(ctx context.Context, c *principal.Caller, in any) error
 }
 
-// Config is what a Service needs.
+// Config has the dependencies of a Service.
 type Config struct {
-	Region  string
-	Control operation.Group // the control group
-	Leads   func() bool     // whether this node leads it, and so carries the policies out
-	Changed func(...fsm.AnyTable) <-chan struct{}
+	service.Env
 	Compute Compute
-	// Assume returns a session of a role for Principal.
-	Assume func(ctx context.Context, by principal.Service, role, session string) (*principal.Caller, error)
-	Clock  func() time.Time
-	Rand   io.Reader // safe for concurrent use
-	Log    *slog.Logger
 }
 
 // Service answers the operations: one method for each.

@@ -24,7 +24,7 @@ func (s *Service) sweep(ctx context.Context, x *fsm.SnapshotPolicy, at int) erro
 }
 
 // expire deletes the snapshots that a schedule no longer keeps.
-func (e *errand) expire(ctx context.Context) error {
+func (e *execution) expire(ctx context.Context) error {
 	var old []fsm.Snapshot
 	if err := e.cfg.Control.View(func(v *fsm.View) error { old = e.expired(v); return nil }); err != nil {
 		return err
@@ -48,7 +48,7 @@ func (e *errand) expire(ctx context.Context) error {
 var spared = []string{"InvalidSnapshot.InUse", "OperationNotPermitted", "InvalidSnapshot.NotFound"}
 
 // taken returns the snapshots of a schedule by their volumes, the newest first.
-func (e *errand) taken(v *fsm.View) map[fsm.VolumeID][]fsm.Snapshot {
+func (e *execution) taken(v *fsm.View) map[fsm.VolumeID][]fsm.Snapshot {
 	out := map[fsm.VolumeID][]fsm.Snapshot{}
 	for id, x := range fsm.Snapshots.By(v, fsm.ByAccount, string(e.Account)) {
 		tags := fsm.TagsOf(v, string(id))
@@ -63,7 +63,7 @@ func (e *errand) taken(v *fsm.View) map[fsm.VolumeID][]fsm.Snapshot {
 }
 
 // managed returns the volumes that the policy is for.
-func (e *errand) managed(v *fsm.View) map[fsm.VolumeID]bool {
+func (e *execution) managed(v *fsm.View) map[fsm.VolumeID]bool {
 	out := map[fsm.VolumeID]bool{}
 	for _, t := range e.targets(v) {
 		for _, id := range t.volumes {
@@ -75,7 +75,7 @@ func (e *errand) managed(v *fsm.View) map[fsm.VolumeID]bool {
 
 // expired returns the snapshots that a schedule no longer keeps. As in AWS, it leaves those alone whose volume has lost the policy's tags. Of a
 // deleted volume, it deletes by age, except for the last snapshot.
-func (e *errand) expired(v *fsm.View) (out []fsm.Snapshot) {
+func (e *execution) expired(v *fsm.View) (out []fsm.Snapshot) {
 	managed, count := e.managed(v), int(aws.ToInt32(e.schedule.RetainRule.Count))
 	for id, all := range e.taken(v) {
 		if !managed[id] && (count > 0 || fsm.ResourceExists(v, e.Account, string(id))) {
@@ -95,7 +95,7 @@ func (e *errand) expired(v *fsm.View) (out []fsm.Snapshot) {
 }
 
 // tooOld tells whether the time has come that a snapshot's tag names.
-func (e *errand) tooOld(v *fsm.View, id fsm.SnapshotID) bool {
+func (e *execution) tooOld(v *fsm.View, id fsm.SnapshotID) bool {
 	for _, t := range fsm.TagsOf(v, string(id)) {
 		if t.Key == expiryTag {
 			at, err := time.Parse(expiryForm, t.Value)

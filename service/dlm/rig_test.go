@@ -25,6 +25,7 @@ import (
 	"hive/ec2"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service"
 	"hive/service/iam/actions"
 )
 
@@ -85,8 +86,8 @@ func (s storage) Freeze(ctx context.Context, id fsm.SnapshotID) error {
 
 // newService returns the service of one node.
 func (r *rig) newService(log *slog.Logger) *Service {
-	return New(Config{
-		Region: ec2test.Region, Control: r.Group, Changed: r.Group.Changed, Compute: r, Clock: r.Now, Rand: ec2test.Random(), Log: log,
+	return New(Config{Compute: r, Env: service.Env{
+		Region: ec2test.Region, Control: r.Group, Clock: r.Now, Rand: ec2test.Random(), Log: log,
 		Leads: func() bool { r.mu.Lock(); defer r.mu.Unlock(); return r.leads },
 		Assume: func(_ context.Context, _ principal.Service, arn, _ string) (*principal.Caller, error) {
 			r.mu.Lock()
@@ -96,7 +97,7 @@ func (r *rig) newService(log *slog.Logger) *Service {
 			}
 			return &principal.Caller{Account: principal.AccountOf(arn), ARN: arn}, nil
 		},
-	})
+	}})
 }
 
 func (r *rig) called(operation, id string) error {
@@ -115,7 +116,7 @@ func (r *rig) Snapshot(ctx context.Context, c *principal.Caller, in *awsec2.Crea
 	if err := r.called("snapshot", *in.VolumeId); err != nil {
 		return err
 	}
-	_, err := r.ec2.CreateSnapshotFor(ctx, c, in, ec2.Errand{Tags: tags, Token: token})
+	_, err := r.ec2.CreateSnapshotFor(ctx, c, in, tags, token)
 	return err
 }
 
@@ -124,7 +125,7 @@ func (r *rig) SnapshotInstance(ctx context.Context, c *principal.Caller, in *aws
 	if err := r.called("snapshots", *in.InstanceSpecification.InstanceId); err != nil {
 		return err
 	}
-	_, err := r.ec2.CreateSnapshotsFor(ctx, c, in, ec2.Errand{Tags: tags, Token: token})
+	_, err := r.ec2.CreateSnapshotsFor(ctx, c, in, tags, token)
 	return err
 }
 
@@ -240,7 +241,7 @@ func (r *rig) get(id string) *types.LifecyclePolicy {
 func (r *rig) look(d time.Duration) {
 	r.T.Helper()
 	r.Pass(d)
-	r.service.lookAtAll(r.T.Context(), &r.swept)
+	r.NoError(r.service.reconcileAll(r.T.Context(), &r.swept))
 }
 
 // snapshots returns the snapshots of a volume with the time of each, the oldest first.

@@ -14,13 +14,11 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/internal/supervise"
-	"hive/internal/tick"
 )
 
 const (
-	// lookEvery is the time between two looks at all policies.
-	lookEvery = 10 * time.Second
 	// sweepEvery is the time between two looks at what becomes of snapshots as they grow older. Each run looks too.
 	sweepEvery = time.Hour
 	// retryEvery and maxTries bound how often a run is tried again whose volumes could not be reached.
@@ -35,25 +33,15 @@ const (
 // errFollows ends a run on a node that does not lead any more. The next leader completes it.
 var errFollows = errors.New("another node leads the control group now")
 
-// Run carries out the policies of all accounts where this node leads, until ctx ends.
-func (s *Service) Run(ctx context.Context) error {
+// Controller returns the loop that executes all lifecycle policies.
+func (s *Service) Controller() reconcile.Loop {
 	var swept time.Time
-	for {
-		changed := s.cfg.Changed(fsm.SnapshotPolicies)
-		if s.cfg.Leads() {
-			s.lookAtAll(ctx, &swept)
-		}
-		select {
-		case <-tick.After(lookEvery):
-		case <-changed:
-		case <-ctx.Done():
-			return nil
-		}
-	}
+	pass := func(ctx context.Context) error { return s.reconcileAll(ctx, &swept) }
+	return s.cfg.Controller("dlm", pass, fsm.SnapshotPolicies)
 }
 
-// lookAtAll runs the schedules that are due. swept is when the snapshots were last looked at.
-func (s *Service) lookAtAll(ctx context.Context, swept *time.Time) {
+// reconcileAll runs the schedules that are due. swept is when the snapshots were last looked at.
+func (s *Service) reconcileAll(ctx context.Context, swept *time.Time) error {
 	var all []fsm.SnapshotPolicy
 	err := s.cfg.Control.View(func(v *fsm.View) error {
 		for _, x := range fsm.SnapshotPolicies.Scan(v, "") {
@@ -64,7 +52,7 @@ func (s *Service) lookAtAll(ctx context.Context, swept *time.Time) {
 		return nil
 	})
 	if err != nil {
-		return // the state is closed
+		return err
 	}
 	now := s.cfg.Clock()
 	sweeps := now.Sub(*swept).Abs() >= sweepEvery
@@ -78,7 +66,7 @@ func (s *Service) lookAtAll(ctx context.Context, swept *time.Time) {
 			var err error
 			switch {
 			case ctx.Err() != nil:
-				return
+				return ctx.Err()
 			case run.Due != 0 && run.Due <= now.UnixMilli() && run.Retry <= now.UnixMilli():
 				supervise.Do(ctx, policy, func() { err = s.run(ctx, x.ID, i) })
 			case sweeps:
@@ -89,10 +77,11 @@ func (s *Service) lookAtAll(ctx context.Context, swept *time.Time) {
 			}
 		}
 	}
+	return nil
 }
 
-// errand is one schedule of a policy, as it is carried out.
-type errand struct {
+// execution is one schedule of a policy, as it is carried out.
+type execution struct {
 	*Service
 	fsm.SnapshotPolicy
 	schedule types.Schedule
@@ -103,12 +92,12 @@ type errand struct {
 }
 
 // begin prepares a schedule. The error is a refusal if the policy's role cannot be assumed.
-func (s *Service) begin(ctx context.Context, x fsm.SnapshotPolicy, at int) (*errand, error) {
+func (s *Service) begin(ctx context.Context, x fsm.SnapshotPolicy, at int) (*execution, error) {
 	d, err := detailsOf(&x)
 	if err != nil {
 		return nil, err
 	}
-	e := &errand{Service: s, SnapshotPolicy: x, schedule: schedules(d)[at], details: d, at: at, now: s.cfg.Clock()}
+	e := &execution{Service: s, SnapshotPolicy: x, schedule: schedules(d)[at], details: d, at: at, now: s.cfg.Clock()}
 	by := principal.Service{Name: Principal, SourceARN: x.ARN(s.cfg.Region), SourceAccount: string(x.Account)}
 	e.role, err = s.cfg.Assume(ctx, by, x.Role, string(x.ID))
 	return e, err
@@ -139,7 +128,7 @@ func (s *Service) run(ctx context.Context, id fsm.SnapshotPolicyID, at int) erro
 }
 
 // finish records the end of a run, or that it has to be tried again.
-func (e *errand) finish(ctx context.Context, failed error) error {
+func (e *execution) finish(ctx context.Context, failed error) error {
 	message := ""
 	if failed != nil {
 		message = reason(failed)

@@ -34,10 +34,12 @@ type target struct {
 }
 
 // ofVolumes tells whether the policy is for volumes, and not for instances with all of theirs.
-func (e *errand) ofVolumes() bool { return e.Default != "" || e.details.ResourceTypes[0] == ofVolumes }
+func (e *execution) ofVolumes() bool {
+	return e.Default != "" || e.details.ResourceTypes[0] == ofVolumes
+}
 
 // targets returns the resources that a policy is for: those with one of its tags, or all volumes.
-func (e *errand) targets(v *fsm.View) (out []target) {
+func (e *execution) targets(v *fsm.View) (out []target) {
 	if e.ofVolumes() {
 		for id, x := range fsm.Volumes.By(v, fsm.ByAccount, string(e.Account)) {
 			if tags := fsm.TagsOf(v, string(id)); tagged(tags, e.details.TargetTags) || e.Default != "" && !excluded(v, &x, e.details.Exclusions) {
@@ -80,7 +82,7 @@ func tagged(have []fsm.Tag, wanted []types.Tag) bool {
 }
 
 // take takes the snapshots of a run.
-func (e *errand) take(ctx context.Context) error {
+func (e *execution) take(ctx context.Context) error {
 	var all []target
 	err := e.cfg.Control.View(func(v *fsm.View) error {
 		recent := e.recent(v)
@@ -102,7 +104,7 @@ func (e *errand) take(ctx context.Context) error {
 }
 
 // gone tells whether a resource was deleted meanwhile.
-func (e *errand) gone(t target) (gone bool) {
+func (e *execution) gone(t target) (gone bool) {
 	err := e.cfg.Control.View(func(v *fsm.View) error {
 		gone = !slices.ContainsFunc(e.targets(v), func(o target) bool { return o.id == t.id })
 		return nil
@@ -111,7 +113,7 @@ func (e *errand) gone(t target) (gone bool) {
 }
 
 // snapshot takes the snapshots of one resource.
-func (e *errand) snapshot(ctx context.Context, t target) error {
+func (e *execution) snapshot(ctx context.Context, t target) error {
 	role := *e.role // the authorizer writes to it
 	name, due := *e.schedule.Name, e.Runs[e.at].Due
 	token := fmt.Sprintf("%s/%s/%d/%s", e.ID, name, due, t.id)
@@ -141,7 +143,7 @@ func (e *errand) snapshot(ctx context.Context, t target) error {
 }
 
 // tags returns the tags that the schedule gives to a snapshot. Those of the volume give way to them.
-func (e *errand) tags(t target) (out []ec2types.Tag) {
+func (e *execution) tags(t target) (out []ec2types.Tag) {
 	for _, x := range e.schedule.TagsToAdd {
 		out = append(out, ec2types.Tag{Key: x.Key, Value: x.Value})
 	}

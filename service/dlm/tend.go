@@ -15,7 +15,7 @@ import (
 )
 
 // tend shares the schedule's snapshots and enables their fast restores, as long as its rules say.
-func (e *errand) tend(ctx context.Context) error {
+func (e *execution) tend(ctx context.Context) error {
 	var todo []any
 	err := e.cfg.Control.View(func(v *fsm.View) error {
 		managed := e.managed(v)
@@ -48,7 +48,7 @@ func (e *errand) tend(ctx context.Context) error {
 }
 
 // sharing returns the request that shares a new snapshot with the accounts of the ShareRule, or ends that.
-func (e *errand) sharing(x *fsm.Snapshot) []any {
+func (e *execution) sharing(x *fsm.Snapshot) []any {
 	for _, rule := range e.schedule.ShareRules {
 		var add, remove []ec2types.CreateVolumePermission
 		ends := aws.ToInt32(rule.UnshareInterval) > 0 && !later(time.UnixMilli(x.Started), *rule.UnshareInterval, rule.UnshareIntervalUnit).After(e.now)
@@ -71,7 +71,7 @@ func (e *errand) sharing(x *fsm.Snapshot) []any {
 
 // restoring returns the requests that enable the fast restores of a snapshot by the FastRestoreRule, or disable them. newer is the number of newer
 // snapshots. One that is not complete yet gets them later.
-func (e *errand) restoring(x *fsm.Snapshot, newer int) (out []any) {
+func (e *execution) restoring(x *fsm.Snapshot, newer int) (out []any) {
 	rule := e.schedule.FastRestoreRule
 	if rule == nil || x.State != fsm.SnapshotCompleted {
 		return nil

@@ -8,15 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
-	"time"
 
 	"hive/awsd/api/elbapi"
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service"
 )
 
 // Network makes interfaces in the subnets of an account.
@@ -26,19 +25,10 @@ type Network interface {
 	AddManaged(d *fsm.Draft, c *principal.Caller, nics []fsm.Interface, allocations []string) error
 }
 
-// Config is what a Service needs.
+// Config has the dependencies of a Service.
 type Config struct {
-	// LinkRole creates an account's service-linked role, unless it exists. It is nil where there is no IAM.
-	LinkRole func(ctx context.Context, account fsm.AccountID, service string) error
-
-	Region  string
-	Control operation.Group // the control group
-	Leads   func() bool     // whether this node leads it, and so removes targets whose time is over
-	Changed func(...fsm.AnyTable) <-chan struct{}
+	service.Env
 	Network Network
-	Clock   func() time.Time
-	Rand    io.Reader // safe for concurrent use
-	Log     *slog.Logger
 }
 
 // Service answers the operations: one method for each.

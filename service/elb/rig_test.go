@@ -43,7 +43,7 @@ func newRig(t *testing.T) *rig {
 		Region: ec2test.Region, Node: "n-node1", Control: r.Group, Nodes: func() []ec2.NodeInfo { return nodes }, Leader: func() bool { return true }, Replicas: 3, Clock: r.Now, Rand: ec2test.Random(), Log: log,
 		Scratch: t.TempDir(),
 	})
-	r.elb = New(Config{Region: ec2test.Region, Control: r.Group, Leads: func() bool { return true }, Changed: r.Group.Changed, Network: compute, Clock: r.Now, Rand: ec2test.Random(), Log: log})
+	r.elb = New(Config{Env: r.Env(), Network: compute})
 	r.Serve(compute)
 	door := awsd.New(awsd.Config{Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{}, Services: []awsd.Service{
 		{API: elbapi.API(), Handlers: elbapi.Bind(r.elb), Access: actions.New(ec2test.Region, r.Group.View).Access("elasticloadbalancing")},

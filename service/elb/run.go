@@ -3,34 +3,19 @@ package elb
 import (
 	"context"
 	"slices"
-	"time"
 
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/internal/supervise"
-	"hive/internal/tick"
 )
 
-// lookEvery is the time between two looks at all targets. They are also looked at when something has changed.
-const lookEvery = 10 * time.Second
-
-// Run removes targets whose time is over where this node leads, until ctx ends.
-func (s *Service) Run(ctx context.Context) error {
-	for {
-		changed := s.cfg.Changed(fsm.TargetGroups, fsm.Instances)
-		if s.cfg.Leads() {
-			s.sweep(ctx)
-		}
-		select {
-		case <-tick.After(lookEvery):
-		case <-changed:
-		case <-ctx.Done():
-			return nil
-		}
-	}
+// Controller returns the loop that removes drained and terminated targets.
+func (s *Service) Controller() reconcile.Loop {
+	return s.cfg.Controller("elb", s.sweep, fsm.TargetGroups, fsm.Instances)
 }
 
 // sweep removes targets that have drained, and those whose instance was terminated.
-func (s *Service) sweep(ctx context.Context) {
+func (s *Service) sweep(ctx context.Context) error {
 	stale := map[string]supervise.Resource{}
 	err := s.cfg.Control.View(func(v *fsm.View) error {
 		for key, g := range fsm.TargetGroups.Scan(v, "") {
@@ -42,11 +27,12 @@ func (s *Service) sweep(ctx context.Context) {
 		return nil
 	})
 	if err != nil {
-		return // the state is closed
+		return err
 	}
 	for key, group := range stale {
 		supervise.Do(ctx, group, func() { s.removeStaleTargets(ctx, key) })
 	}
+	return nil
 }
 
 func (s *Service) removeStaleTargets(ctx context.Context, key string) {

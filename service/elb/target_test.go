@@ -65,10 +65,10 @@ func TestTheHealthOfATargetThroughItsLife(t *testing.T) {
 	}
 	r.wantHealth(g, id, "draining Target.DeregistrationInProgress")
 	r.Pass(299 * time.Second)
-	r.elb.sweep(t.Context())
+	r.NoError(r.elb.sweep(t.Context()))
 	r.wantHealth(g, id, "draining Target.DeregistrationInProgress")
 	r.Pass(time.Second)
-	r.elb.sweep(t.Context())
+	r.NoError(r.elb.sweep(t.Context()))
 	r.wantHealth(g, id, "")
 }
 
@@ -79,7 +79,7 @@ func TestATerminatedInstanceIsNoTarget(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.instance(ends, fsm.InstanceTerminated)
-	r.elb.sweep(t.Context())
+	r.NoError(r.elb.sweep(t.Context()))
 	if all := r.health(g); len(all) != 1 || all[stays] == "" {
 		t.Errorf("targets %v", all)
 	}

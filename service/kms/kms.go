@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -20,19 +18,12 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/service/kms/keystore"
+	"hive/service"
 )
 
 // Config is what a Service needs.
 type Config struct {
-	Region  string
-	Control operation.Group // the control group
-	Keys    *keystore.Store
-	Clock   func() time.Time
-	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
-	ExpiryClock func() time.Time
-	Rand        io.Reader // safe for concurrent use
-	Log         *slog.Logger
+	service.Env
 	// ReadPolicy parses and checks the policy of a key. Errors are *policy.MalformedError.
 	ReadPolicy func(v *fsm.View, text string) ([]fsm.Trusted, error)
 	// MayPutPolicy tells whether the caller could replace the policy of a key, once the key is stored as given.
@@ -47,9 +38,6 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	if cfg.ExpiryClock == nil {
-		cfg.ExpiryClock = cfg.Clock
-	}
 	return &Service{cfg, operation.NewSteps(cfg.Control, kmsapi.API().Service, refusal)}
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/rand"
 	"errors"
-	"log/slog"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -44,9 +43,11 @@ func newRig(t *testing.T) *rig {
 	}
 	r.clock = r.Now
 	clock := func() time.Time { return r.clock() }
+	env := r.Env()
+	env.Clock, env.ExpiryClock, env.Rand = clock, clock, rand.Reader
+	env.Keys = keystore.New(keystore.Config{Group: r.Group, Sealer: box, Clock: clock, Rand: rand.Reader})
 	r.service = New(Config{
-		Region: ec2test.Region, Control: r.Group, Keys: keystore.New(keystore.Config{Group: r.Group, Sealer: box, Clock: clock, Rand: rand.Reader}),
-		Clock: clock, Rand: rand.Reader, Log: slog.New(slog.NewTextHandler(t.Output(), nil)), ReadPolicy: access.ReadKeyPolicy,
+		Env: env, ReadPolicy: access.ReadKeyPolicy,
 		MayPutPolicy: func(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error) {
 			need := protocol.Access{Action: "kms:PutKeyPolicy", Resource: *r.service.keyARN(x)}
 			return access.NewAuthorizer(r.Group, box, clock).KeyPolicyAllows(v, c, x.Policy, need)
@@ -172,7 +173,7 @@ func TestADisabledOrDeletedKeyDoesNotEncrypt(t *testing.T) {
 	for _, after := range []time.Duration{6 * day, 8 * day} {
 		r.clock = func() time.Time { return start.Add(100 * day) } // a time that is in doubt deletes nothing
 		r.service.cfg.ExpiryClock = func() time.Time { return start.Add(after) }
-		if err := r.service.keepDates(ctx); err != nil {
+		if err := r.service.rotateAndDelete(ctx); err != nil {
 			t.Fatal(err)
 		}
 		_, err := r.alice.DescribeKey(ctx, &sdk.DescribeKeyInput{KeyId: &id})
@@ -192,7 +193,7 @@ func TestAKeyIsRotatedWhenItIsDue(t *testing.T) {
 	start := r.Now()
 	r.clock = func() time.Time { return start.Add(91 * day) }
 	for range 2 { // the second look finds nothing to do
-		if err := r.service.keepDates(ctx); err != nil {
+		if err := r.service.rotateAndDelete(ctx); err != nil {
 			t.Fatal(err)
 		}
 	}

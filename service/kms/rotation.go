@@ -13,8 +13,8 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/internal/supervise"
-	"hive/internal/tick"
 )
 
 // Limits of rotations. Source: EnableKeyRotation and RotateKeyOnDemand in the KMS API Reference.
@@ -116,24 +116,20 @@ func (s *Service) ListKeyRotations(ctx context.Context, c *principal.Caller, in 
 	})}, err
 }
 
-// patrol is how often a node looks for keys that are due.
-const patrol = time.Hour
-
-// Run rotates keys and removes deleted ones when their time has come. It may run on several nodes: the first one does the work.
-func (s *Service) Run(ctx context.Context) error {
-	for {
-		select {
-		case <-tick.After(patrol):
-		case <-ctx.Done():
+// Controller returns the loop that rotates and deletes the keys that are due. It runs on every node. Deletion is
+// irreversible, so it skips the pass at startup, when the clock may not be synchronized yet.
+func (s *Service) Controller() reconcile.Loop {
+	started := false
+	return reconcile.Loop{Name: "kms", Log: s.cfg.Log, Interval: time.Hour, Reconcile: func(ctx context.Context) error {
+		if !started {
+			started = true
 			return nil
 		}
-		if err := s.keepDates(ctx); err != nil && ctx.Err() == nil {
-			s.cfg.Log.Warn("keys whose time has come wait for the next look", "err", err)
-		}
-	}
+		return s.rotateAndDelete(ctx)
+	}}
 }
 
-func (s *Service) keepDates(ctx context.Context) error {
+func (s *Service) rotateAndDelete(ctx context.Context) error {
 	now := s.cfg.ExpiryClock().UnixMilli()
 	isDue := func(x *fsm.CustomerKey) bool {
 		return x.Deletion != 0 && x.Deletion <= now || x.Deletion == 0 && !x.Disabled && x.Rotation != 0 && x.Rotation <= now

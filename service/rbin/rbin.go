@@ -6,38 +6,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"time"
 
 	"hive/awsd/api/rbinapi"
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service"
 )
-
-// Config is what a Service needs.
-type Config struct {
-	Region  string
-	Control operation.Group // the control group
-	Clock   func() time.Time
-	// ExpiryClock decides what has expired. It stays behind Clock while that is in doubt. The default is Clock.
-	ExpiryClock func() time.Time
-	Rand        io.Reader // safe for concurrent use
-}
 
 // Service answers the operations: one method for each.
 type Service struct {
-	cfg   Config
+	cfg   service.Env
 	steps *operation.Steps
 }
 
 // New returns a Service.
-func New(cfg Config) *Service {
-	if cfg.ExpiryClock == nil {
-		cfg.ExpiryClock = cfg.Clock
-	}
+func New(cfg service.Env) *Service {
 	return &Service{cfg, operation.NewSteps(cfg.Control, rbinapi.API().Service, refusal)}
 }
 

@@ -26,7 +26,7 @@ type rig struct {
 func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{Rig: ec2test.New(t)}
-	service := New(Config{Region: ec2test.Region, Control: r.Group, Clock: r.Now, Rand: ec2test.Random()})
+	service := New(r.Env())
 	door := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{}, Services: []awsd.Service{
 		{API: rbinapi.API(), Handlers: rbinapi.Bind(service), Access: actions.New(ec2test.Region, r.Group.View).Access("rbin")},
 	}})))

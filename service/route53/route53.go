@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"strings"
 	"time"
@@ -21,25 +20,17 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service"
 )
-
-// Config holds the dependencies of a Service.
-type Config struct {
-	Region  string
-	Control operation.Group // the control group
-	Clock   func() time.Time
-	Rand    io.Reader // safe for concurrent use
-	Log     *slog.Logger
-}
 
 // Service answers the operations of Route 53.
 type Service struct {
-	Config
+	service.Env
 	steps *operation.Steps
 }
 
 // New returns a Service.
-func New(cfg Config) *Service {
+func New(cfg service.Env) *Service {
 	return &Service{cfg, operation.NewSteps(cfg.Control, route53api.API().Service, refusal)}
 }
 

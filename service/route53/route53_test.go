@@ -3,7 +3,6 @@ package route53
 import (
 	"crypto/rand"
 	"fmt"
-	"log/slog"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -32,7 +31,9 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: ec2test.New(t)}
-	service := New(Config{Region: ec2test.Region, Control: r.Group, Clock: r.Now, Rand: rand.Reader, Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
+	env := r.Env()
+	env.Rand = rand.Reader
+	service := New(env)
 	door := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
 		Services: []awsd.Service{{API: route53api.API(), Handlers: route53api.Bind(service), Access: actions.New(ec2test.Region, r.Group.View).Access("route53")}},

@@ -15,12 +15,6 @@ import (
 	"hive/fsm"
 )
 
-// Keys encrypts with the customer managed keys of KMS.
-type Keys interface {
-	Encrypt(x *fsm.CustomerKey, plain []byte, context string) ([]byte, error)
-	Decrypt(x *fsm.CustomerKey, ciphertext []byte, context string) ([]byte, error)
-}
-
 // keyNamed returns an enabled key of the account, or nil if the name stands for the AWS managed key.
 func keyNamed(v *fsm.View, owner fsm.AccountID, name string) (*fsm.CustomerKey, error) {
 	ring, _ := fsm.KeyRings.Get(v, owner)

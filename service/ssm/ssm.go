@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -23,23 +22,12 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service"
 )
-
-// Sealer encrypts values for the record that a context names.
-type Sealer interface {
-	Seal(plain []byte, context string) ([]byte, error)
-	Open(sealed []byte, context string) ([]byte, error)
-}
 
 // Config is what a Service needs.
 type Config struct {
-	Region  string
-	Control operation.Group // the control group
-	Sealer  Sealer
-	Clock   func() time.Time
-	Rand    io.Reader // safe for concurrent use
-	Log     *slog.Logger
-	Keys    Keys
+	service.Env
 	// MayUseKey reports whether the service may use a KMS key on behalf of a caller.
 	MayUseKey func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
 }

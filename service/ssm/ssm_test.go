@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -53,8 +52,10 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: ec2test.New(t)}
+	env := r.Env()
+	env.Sealer, env.Rand = xorSealer{}, rand.Reader
 	service := New(Config{
-		Region: ec2test.Region, Control: r.Group, Sealer: xorSealer{}, Clock: r.Now, Rand: rand.Reader, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		Env:       env,
 		MayUseKey: func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) { return true, nil },
 	})
 	door := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{

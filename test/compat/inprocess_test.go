@@ -27,6 +27,7 @@ import (
 	"hive/fsm/fsmtest"
 	"hive/internal/seal"
 	"hive/s3"
+	hiveservice "hive/service"
 	"hive/service/elb"
 	"hive/service/iam"
 	"hive/service/iam/actions"
@@ -79,7 +80,9 @@ func (p *inProcess) front() http.Handler {
 	authorizer := access.NewAuthorizer(p.group, p.box, p.clock)
 	tokens := sts.New(sts.Config{Group: p.group, Sealer: p.box, Authorizer: authorizer, MFA: p.users.VerifyMFA, Clock: p.clock, Rand: rand.Reader, Log: log})
 	p.machines = p.compute()
-	balancing := elb.New(elb.Config{Region: region, Control: p.group, Network: p.machines, Clock: p.clock, Rand: rand.Reader, Log: log})
+	balancing := elb.New(elb.Config{Network: p.machines, Env: hiveservice.Env{
+		Region: region, Control: p.group, Clock: p.clock, Rand: rand.Reader, Log: log,
+	}})
 	needs := actions.New(region, p.group.View)
 	// Objects in scenarios are empty, so no blob store is needed.
 	objects := s3.New(s3.Config{

@@ -17,7 +17,7 @@ func TestATokenMakesASnapshotOnceAlsoAfterOneThatFailed(t *testing.T) {
 	_, err := r.Client.AttachVolume(r.ctx, &sdk.AttachVolumeInput{VolumeId: &id, InstanceId: &instance, Device: str("/dev/sdf")})
 	r.ok(err)
 	take := func(token string) (string, error) {
-		out, err := r.service.CreateSnapshotFor(r.ctx, ec2test.Alice, &sdk.CreateSnapshotInput{VolumeId: &id}, Errand{Token: token, Tags: []fsm.Tag{{Key: "aws:a", Value: "b"}}})
+		out, err := r.service.CreateSnapshotFor(r.ctx, ec2test.Alice, &sdk.CreateSnapshotInput{VolumeId: &id}, []fsm.Tag{{Key: "aws:a", Value: "b"}}, token)
 		if err != nil {
 			return "", err
 		}

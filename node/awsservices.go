@@ -1,0 +1,173 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"time"
+
+	"hive/awsd"
+	"hive/awsd/api/autoscalingapi"
+	"hive/awsd/api/cloudtrailapi"
+	"hive/awsd/api/cloudwatchapi"
+	"hive/awsd/api/dlmapi"
+	"hive/awsd/api/ebsapi"
+	"hive/awsd/api/ec2api"
+	"hive/awsd/api/elbapi"
+	"hive/awsd/api/iamapi"
+	"hive/awsd/api/instanceconnectapi"
+	"hive/awsd/api/kmsapi"
+	"hive/awsd/api/rbinapi"
+	"hive/awsd/api/route53api"
+	"hive/awsd/api/s3api"
+	"hive/awsd/api/s3controlapi"
+	"hive/awsd/api/ssmapi"
+	"hive/awsd/api/stsapi"
+	"hive/awsd/api/taggingapi"
+	"hive/awsd/auth/access"
+	"hive/awsd/operation"
+	"hive/awsd/protocol"
+	"hive/ec2"
+	"hive/internal/reconcile"
+	"hive/s3"
+	"hive/s3/batch"
+	"hive/service"
+	"hive/service/autoscaling"
+	"hive/service/cloudtrail"
+	"hive/service/cloudwatch"
+	"hive/service/cloudwatch/points"
+	"hive/service/dlm"
+	"hive/service/elb"
+	"hive/service/iam"
+	"hive/service/kms"
+	"hive/service/rbin"
+	"hive/service/route53"
+	"hive/service/ssm"
+)
+
+// Service is the registration of an AWS service.
+type Service struct {
+	awsd.Service
+	Controllers []reconcile.Loop // run while the node serves
+}
+
+// Register returns the registration of a service without special routing.
+func Register(api *protocol.API, handlers protocol.Handlers, controllers ...reconcile.Loop) Service {
+	return Service{awsd.Service{API: api, Handlers: handlers}, controllers}
+}
+
+// platform is what the services are built on: the parts that the node itself also uses. A new service adds no field.
+type platform struct {
+	env     service.Env
+	who     *identity
+	trail   *cloudtrail.Trail
+	objects *s3.Service
+	jobs    *batch.Service
+	compute *ec2.Service
+	direct  *ec2.Direct
+	points  *points.Store
+	notify  *notifications
+
+	runsSchedules func() bool // env.Leads, while the clock is steady
+	leaseGrace    func() time.Duration
+}
+
+// services builds all AWS services. The API server, the audit trail, IAM's reports, the admin socket and the
+// generators derive their lists from this one.
+func (p platform) services(extra []func(service.Env) Service) []Service {
+	env, scheduled := p.env, p.env
+	scheduled.Leads = p.runsSchedules
+	compute := p.who.client(ec2api.API(), ec2api.Bind(p.compute))
+
+	keys := kms.New(kms.Config{Env: env, ReadPolicy: access.ReadKeyPolicy, MayPutPolicy: p.who.mayPutKeyPolicy})
+	balancing := elb.New(elb.Config{Env: env, Network: p.compute})
+	lifecycle := dlm.New(dlm.Config{Env: scheduled, Compute: dlm.EC2{Client: compute, Snapshots: p.compute}})
+	watch := cloudwatch.New(cloudwatch.Config{
+		Env: env, Points: p.points, Actions: cloudwatch.Executor{Env: env, EC2: compute, Send: p.notify.send},
+	})
+	scaling := autoscaling.New(autoscaling.Config{
+		Env: env, Types: p.compute, Metrics: watch, Targets: balancing,
+		Compute: autoscaling.EC2{Env: env, Client: compute, Instances: p.compute, Grace: p.leaseGrace},
+	})
+	all := []Service{
+		p.s3(),
+		Register(iamapi.API(), iamapi.Bind(p.who.users)),
+		Register(stsapi.API(), stsapi.Bind(p.who.tokens)),
+		Register(ec2api.API(), compute.Handlers),
+		Register(ebsapi.API(), ebsapi.Bind(p.direct)),
+		Register(route53api.API(), route53api.Bind(route53.New(env))),
+		Register(cloudtrailapi.API(), cloudtrailapi.Bind(p.trail)),
+		Register(ssmapi.API(), ssmapi.Bind(ssm.New(ssm.Config{Env: env, MayUseKey: p.who.mayUseKey("ssm")}))),
+		Register(kmsapi.API(), kmsapi.Bind(keys), keys.Controller()),
+		Register(cloudwatchapi.API(), cloudwatchapi.Bind(watch), watch.Controller(), watch.BucketController(p.bucketSizes)),
+		Register(autoscalingapi.API(), autoscalingapi.Bind(scaling), scaling.Controller()),
+		Register(dlmapi.API(), dlmapi.Bind(lifecycle), lifecycle.Controller()),
+		Register(elbapi.API(), elbapi.Bind(balancing), balancing.Controller()),
+		Register(rbinapi.API(), rbinapi.Bind(rbin.New(env))),
+		Register(instanceconnectapi.API(), instanceconnectapi.Bind(ec2.NewInstanceConnect(p.compute))),
+		Register(taggingapi.API(), taggingapi.Bind(ec2.NewTagging(p.compute, p.who.users))),
+	}
+	for _, build := range extra {
+		all = append(all, build(env))
+	}
+	return all
+}
+
+// s3 registers S3, and S3 Control, which shares its signing name.
+func (p platform) s3() Service {
+	control := struct {
+		*s3.Control
+		*batch.Service
+	}{s3.NewControl(p.objects), p.jobs}
+	return Service{Service: awsd.Service{
+		API: s3api.API(), Handlers: p.objects.Handlers(), Denied: p.objects.Denied, Region: p.objects.BucketRegion,
+		CrossOrigin: p.objects.CrossOrigin, Website: p.objects.Website, AccessPoint: p.objects.AccessPoint,
+		Control: &awsd.Service{API: s3controlapi.API(), Handlers: s3controlapi.Bind(control)},
+	}}
+}
+
+// bucketSizes implements cloudwatch.BucketSizes.
+func (p platform) bucketSizes(ctx context.Context, report func(string, string, int64, map[string]int64) error) error {
+	all, err := p.objects.Sizes(ctx)
+	for name, b := range all {
+		if err == nil {
+			err = report(string(b.Owner), string(name), b.Objects, b.Bytes)
+		}
+	}
+	return err
+}
+
+// awsServices builds the services of a running node.
+func (n *Node) awsServices(objects *s3.Service, jobs *batch.Service, compute *ec2.Service, direct *ec2.Direct) []Service {
+	return platform{
+		env: service.Env{
+			Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader,
+			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
+			Sealer: n.box, Keys: n.keys, Assume: n.who.tokens.AsService, LinkRole: n.who.users.EnsureLinkedRole,
+		},
+		who: n.who, trail: n.trail, objects: objects, jobs: jobs, compute: compute, direct: direct,
+		points: n.points, notify: &n.notify, runsSchedules: n.runsSchedules, leaseGrace: n.lease.Witness.Grace,
+	}.services(n.opts.Services)
+}
+
+// Services lists the AWS services without a node, for their descriptions. Their handlers must not be called.
+func Services(extra ...func(service.Env) Service) []awsd.Service {
+	p := platform{who: &identity{users: iam.New(iam.Config{})}, objects: s3.New(s3.Config{}), compute: ec2.New(ec2.Config{})}
+	return endpoints(p.services(extra))
+}
+
+func endpoints(all []Service) []awsd.Service {
+	return operation.Each(all, func(s Service) awsd.Service { return s.Service })
+}
+
+func (o Options) descriptions() []*protocol.Service {
+	return operation.Each(Services(o.Services...), func(s awsd.Service) *protocol.Service { return s.API.Service })
+}
+
+// runControllers returns the worker that runs the controllers of all services.
+func runControllers(all []Service) func(context.Context) error {
+	var loops []reconcile.Loop
+	for _, s := range all {
+		loops = append(loops, s.Controllers...)
+	}
+	return func(ctx context.Context) error { return reconcile.RunAll(ctx, loops...) }
+}
