@@ -38,7 +38,7 @@ var confined = []rule{
 	{"hive/ebs/nbd hive/net/bgp hive/vm/image hive/vm/cgroup hive/s3/columnar hive/s3/multimd5", "",
 		"they know no record"},
 	{"hive/service/events/natsd hive/service/events/pattern hive/service/iam/saml", "", "they know no record"},
-	{"hive/net/vpc hive/ec2/blockdevice", "hive/fsm", "they are pure functions of the state"},
+	{"hive/net/vpc hive/ec2/blockdevice hive/ec2/scheduler", "hive/fsm", "they are pure functions of the state"},
 	{"hive/net/imds", "hive/fsm hive/net/vpc", "the metadata service reads records and never the network"},
 	{"hive/ebs/qlog", "hive/fsm", "the engine gives the log's records their meaning"},
 	{"hive/node/admin hive/node/cluster hive/node/peer", "hive/fsm", "commands use them without the daemon"},

@@ -13,7 +13,7 @@ import (
 func TestAnAccountBlocksNewPublicImages(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	image := r.image()
+	image := r.Image()
 	set := func(op types.OperationType) error {
 		_, err := r.Client.ModifyImageAttribute(ctx, &sdk.ModifyImageAttributeInput{
 			ImageId: &image, Attribute: str("launchPermission"), OperationType: op, UserGroups: []string{"all"},

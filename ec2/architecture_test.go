@@ -9,6 +9,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/ec2/base"
 	"hive/ec2/ec2test"
 	"hive/fsm"
 )
@@ -16,9 +17,9 @@ import (
 // armImage registers an image for arm64 of the same snapshot as the rig's image.
 func (r *rig) armImage() string {
 	r.T.Helper()
-	r.image()
+	r.Image()
 	r.Must(&fsm.RegisterImage{Image: fsm.Image{
-		ID: "ami-0000000000000a43a", Account: ec2test.AliceID, Name: "arm", Arch: archARM, BootMode: "uefi", RootDevice: "/dev/sda1",
+		ID: "ami-0000000000000a43a", Account: ec2test.AliceID, Name: "arm", Arch: base.ArchARM, BootMode: "uefi", RootDevice: "/dev/sda1",
 		Mappings: []fsm.BlockMapping{{Device: "/dev/sda1", Snapshot: "snap-0123456789abcdef0", Size: 2, Type: "gp3"}},
 	}})
 	return "ami-0000000000000a43a"
@@ -27,19 +28,19 @@ func (r *rig) armImage() string {
 func TestInstancesGoToNodesOfTheirArchitecture(t *testing.T) {
 	r := newRig(t)
 	ami := r.armImage()
-	r.nodes[0].Archs = []string{archARM}          // an arm64 host
-	r.nodes[1].Archs = []string{archX86, archARM} // one that emulates it
-	r.nodes[1].MemoryMiB, r.nodes[2].MemoryMiB = 1024, 1024
+	r.Nodes[0].Archs = []string{base.ArchARM}               // an arm64 host
+	r.Nodes[1].Archs = []string{base.ArchX86, base.ArchARM} // one that emulates it
+	r.Nodes[1].MemoryMiB, r.Nodes[2].MemoryMiB = 1024, 1024
 	on := func(id string) (n fsm.NodeID) {
 		r.View(func(v *fsm.View) { i, _ := fsm.Instances.Get(v, fsm.InstanceID(id)); n = i.Node })
 		return n
 	}
 	arm := r.run(ami, "t4g.nano", 1)[0]
-	if on(arm) != r.nodes[0].ID {
+	if on(arm) != r.Nodes[0].ID {
 		t.Errorf("the instance for arm64 is on %s", on(arm))
 	}
 	for _, id := range r.run("ami-0123456789abcdef0", "t3.nano", 4) {
-		if on(id) == r.nodes[0].ID {
+		if on(id) == r.Nodes[0].ID {
 			t.Errorf("an instance for x86_64 is on the arm64 host")
 		}
 	}
@@ -48,7 +49,7 @@ func TestInstancesGoToNodesOfTheirArchitecture(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range fits.Nodes {
-		if told := strings.Contains(f.No, "no guests of the architecture arm64"); told != (f.Node == r.nodes[2].ID) {
+		if told := strings.Contains(f.No, "no guests of the architecture arm64"); told != (f.Node == r.Nodes[2].ID) {
 			t.Errorf("%s: %q", f.Node, f.No)
 		}
 	}
@@ -75,7 +76,7 @@ func TestTypesAreThoseOfTheNodesArchitectures(t *testing.T) {
 	if got := types4g(); len(got) > 0 {
 		t.Errorf("no node has arm64, and there are %v", got)
 	}
-	r.nodes[1].Archs = []string{archX86, archARM}
+	r.Nodes[1].Archs = []string{base.ArchX86, base.ArchARM}
 	if got := types4g(); !slices.Equal(got, []string{"m6g.medium", "m7g.medium", "m8g.medium"}) {
 		t.Errorf("%v", got)
 	}
@@ -92,7 +93,7 @@ func TestTypesAreThoseOfTheNodesArchitectures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(offered.InstanceTypeOfferings) != 1 || *offered.InstanceTypeOfferings[0].Location != r.nodes[1].Zone {
+	if len(offered.InstanceTypeOfferings) != 1 || *offered.InstanceTypeOfferings[0].Location != r.Nodes[1].Zone {
 		t.Errorf("%+v", offered.InstanceTypeOfferings)
 	}
 }
@@ -100,9 +101,9 @@ func TestTypesAreThoseOfTheNodesArchitectures(t *testing.T) {
 func TestWhatAnARMMachineLacksIsUnsupported(t *testing.T) {
 	r := newRig(t)
 	ami := r.armImage()
-	r.nodes[0].Archs = []string{archARM}
+	r.Nodes[0].Archs = []string{base.ArchARM}
 	id := r.run(ami, "t4g.nano", 1)[0]
-	r.observe(id, fsm.InstanceRunning)
+	r.Observe(id, fsm.InstanceRunning)
 	_, err := r.Client.GetConsoleScreenshot(t.Context(), &sdk.GetConsoleScreenshotInput{InstanceId: &id, WakeUp: aws.Bool(true)})
 	ec2test.WantCode(t, err, "UnsupportedOperation")
 	_, err = r.Client.SendDiagnosticInterrupt(t.Context(), &sdk.SendDiagnosticInterruptInput{InstanceId: &id})

@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -159,18 +160,11 @@ func detachable(v *fsm.View, x fsm.Volume, in *ec2.DetachVolumeInput) error {
 		if instance == "" {
 			instance = string(a.Instance)
 		}
-		return base.Bad("InvalidAttachment.NotFound", "The volume '%s' is not attached to instance '%s' as device '%s'", x.ID, instance, orElse(device, a.Device))
+		return base.Bad("InvalidAttachment.NotFound", "The volume '%s' is not attached to instance '%s' as device '%s'", x.ID, instance, cmp.Or(device, a.Device))
 	}
 	i, ok := fsm.Instances.Get(v, a.Instance)
 	if ok && i.Runs() && a.Device == i.RootDevice {
 		return base.Bad("OperationNotPermitted", "Unable to detach root volume '%s' from instance '%s'", x.ID, a.Instance)
 	}
 	return nil
-}
-
-func orElse(s, otherwise string) string {
-	if s == "" {
-		return otherwise
-	}
-	return s
 }

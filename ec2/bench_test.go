@@ -11,7 +11,7 @@ import (
 // BenchmarkDescribeInstancesBesideOthers is a listing of one account's 3 instances while another account has 10,000.
 func BenchmarkDescribeInstancesBesideOthers(b *testing.B) {
 	r := newRig(b)
-	ami := r.image()
+	ami := r.Image()
 	id := fsm.InstanceID(r.run(ami, "t3.nano", 3)[0])
 	var like fsm.Instance
 	r.View(func(v *fsm.View) { like, _ = fsm.Instances.Get(v, id) })

@@ -15,53 +15,23 @@ import (
 	"hive/fsm"
 )
 
-// promises fails unless each node has promised what its instances have, and no more.
-func (r *rig) promises(when string) {
-	r.T.Helper()
-	r.View(func(v *fsm.View) {
-		want, reserved := map[fsm.NodeID]fsm.NodeUse{}, map[fsm.CapacityReservationID]int32{}
-		for _, i := range fsm.Instances.Scan(v, "") {
-			if i.Runs() {
-				u := want[i.Node]
-				want[i.Node] = fsm.NodeUse{VCPUs: u.VCPUs + i.VCPUs, Memory: u.Memory + i.Memory}
-				reserved[i.CapacityReservation]++
-			}
-		}
-		for _, x := range fsm.CapacityReservations.Scan(v, "") {
-			for _, f := range x.Free {
-				u := want[f.Node]
-				want[f.Node] = fsm.NodeUse{VCPUs: u.VCPUs + x.VCPUs*int(f.Count), Memory: u.Memory + x.Memory*int64(f.Count)}
-				reserved[x.ID] += f.Count
-			}
-			if x.State == fsm.ReservationActive && reserved[x.ID] != x.Count {
-				r.T.Fatalf("%s: %s has room for %d instances, want %d", when, x.ID, reserved[x.ID], x.Count)
-			}
-		}
-		for _, n := range r.nodes {
-			if got := fsm.UseOf(v, n.ID); got != want[n.ID] {
-				r.T.Fatalf("%s: %s promises %+v, and its instances have %+v", when, n.ID, got, want[n.ID])
-			}
-		}
-	})
-}
-
 // restart has a node away for a while, or for so long that it is given up, and back.
 func (r *rig) restart(node int, away time.Duration) {
 	r.T.Helper()
-	lost := newLostNodes()
-	r.care(lost)
-	r.kill(node)
+	lost := r.service.newFailover()
+	r.reconcile(lost)
+	r.Kill(node)
 	for range 2 {
-		r.care(lost)
+		r.reconcile(lost)
 		r.Pass(away)
 	}
-	r.revive(node)
+	r.Revive(node)
 }
 
 // reserveAnew changes the size of the capacity reservation, cancels it, or makes one.
 func (r *rig) reserveAnew(dice *rand.Rand) {
 	r.T.Helper()
-	if err := r.service.tendReservations(r.T.Context()); err != nil {
+	if err := r.service.reconcileReservations(r.T.Context()); err != nil {
 		r.T.Fatal(err)
 	}
 	var active []fsm.CapacityReservationID
@@ -75,7 +45,7 @@ func (r *rig) reserveAnew(dice *rand.Rand) {
 	switch {
 	case len(active) == 0:
 		in := reservation("t3.micro", n)
-		in.AvailabilityZone = &r.nodes[0].Zone
+		in.AvailabilityZone = &r.Nodes[0].Zone
 		_, err = r.Client.CreateCapacityReservation(r.T.Context(), in)
 	case dice.IntN(3) == 0:
 		_, err = r.Client.CancelCapacityReservation(r.T.Context(), &sdk.CancelCapacityReservationInput{CapacityReservationId: aws.String(string(active[0]))})
@@ -90,7 +60,7 @@ func (r *rig) reserveAnew(dice *rand.Rand) {
 // However instances come, change and go, and nodes with them, nothing stays promised that no instance has.
 func TestWhatEndedLeavesItsRoomToOthers(t *testing.T) {
 	r := newRig(t)
-	ctx, ami := t.Context(), r.image()
+	ctx, ami := t.Context(), r.Image()
 	dice := rand.New(rand.NewPCG(1, 2))
 	var ids []string
 	launched := 0
@@ -98,7 +68,7 @@ func TestWhatEndedLeavesItsRoomToOthers(t *testing.T) {
 		what := ""
 		if len(ids) < 4 || dice.IntN(4) == 0 {
 			typ := []string{"t3.nano", "t3.micro", "t3.small"}[dice.IntN(3)]
-			out, err := r.Client.RunInstances(ctx, launchOf(ami, typ, 1, 2))
+			out, err := r.Client.RunInstances(ctx, ec2test.LaunchInput(ami, typ, 1, 2))
 			if err != nil {
 				ec2test.WantCode(t, err, "InsufficientInstanceCapacity")
 			} else {
@@ -130,7 +100,7 @@ func TestWhatEndedLeavesItsRoomToOthers(t *testing.T) {
 			}
 		}
 		r.settle(&ids)
-		r.promises(fmt.Sprintf("step %d, %s", step, what))
+		r.CheckAllocations(fmt.Sprintf("step %d, %s", step, what))
 	}
 	for _, id := range ids {
 		if _, err := r.Client.TerminateInstances(ctx, &sdk.TerminateInstancesInput{InstanceIds: []string{id}}); err != nil {
@@ -152,8 +122,8 @@ func TestWhatEndedLeavesItsRoomToOthers(t *testing.T) {
 	if len(ids) > 0 || launched < 100 {
 		t.Fatalf("%d left of %d instances", len(ids), launched)
 	}
-	for i, n := range r.nodes { // each node can be filled to the brim again
-		in := launchOf(ami, "t3.medium", 2, 2)
+	for i, n := range r.Nodes { // each node can be filled to the brim again
+		in := ec2test.LaunchInput(ami, "t3.medium", 2, 2)
 		in.Placement = &types.Placement{AvailabilityZone: aws.String(n.Zone)}
 		if _, err := r.Client.RunInstances(ctx, in); err != nil {
 			t.Errorf("after %d instances node %d is not free: %v", launched, i, err)
@@ -175,7 +145,7 @@ func (r *rig) settle(ids *[]string) {
 			state = i.State
 		})
 		if to := next[state]; to != "" {
-			r.observe(id, to)
+			r.Observe(id, to)
 			state = to
 		}
 		if state != "" && state != fsm.InstanceTerminated {

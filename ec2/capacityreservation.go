@@ -14,6 +14,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 	"hive/internal/supervise"
 )
@@ -67,7 +68,7 @@ func (s *Service) reservationOut(r reservationRow) types.CapacityReservation {
 
 // CreateCapacityReservation keeps room for instances of a type. Those of the account that run already count, if the reservation is open.
 func (s *Service) CreateCapacityReservation(ctx context.Context, c *principal.Caller, in *sdk.CreateCapacityReservationInput) (*sdk.CreateCapacityReservationOutput, error) {
-	x, err := s.reservationAsked(in)
+	x, err := s.reservationSpec(in)
 	if err != nil {
 		return nil, err
 	}
@@ -120,8 +121,8 @@ func (s *Service) CreateCapacityReservation(ctx context.Context, c *principal.Ca
 	return &sdk.CreateCapacityReservationOutput{CapacityReservation: &out}, nil
 }
 
-// reservationAsked checks the form of a new capacity reservation.
-func (s *Service) reservationAsked(in *sdk.CreateCapacityReservationInput) (x fsm.CapacityReservation, err error) {
+// reservationSpec checks the form of a new capacity reservation.
+func (s *Service) reservationSpec(in *sdk.CreateCapacityReservationInput) (x fsm.CapacityReservation, err error) {
 	if err := constants.Supports(in, "AvailabilityZone", "AvailabilityZoneId", "ClientToken", "EbsOptimized", "EndDate", "EndDateType", "InstanceCount", "InstanceMatchCriteria",
 		"InstancePlatform", "InstanceType", "TagSpecifications"); err != nil {
 		return x, err
@@ -186,7 +187,7 @@ func (s *Service) fill(d *fsm.Draft, x *fsm.CapacityReservation, more int32) err
 	taken := 0
 	if !x.Targeted {
 		for _, i := range fsm.Instances.By(d.View(), fsm.ByAccount, string(x.Account)) {
-			if more > 0 && taken < maxTaken && i.State == fsm.InstanceRunning && i.CapacityReservation == "" && i.CapacityPreference != noReservation && i.CapacityTarget == "" &&
+			if more > 0 && taken < maxTaken && i.State == fsm.InstanceRunning && i.CapacityReservation == "" && i.CapacityPreference != scheduler.NoReservation && i.CapacityTarget == "" &&
 				i.Type == x.Type && i.VCPUs == x.VCPUs && i.Memory == x.Memory && i.Zone == x.Zone {
 				i.CapacityReservation = x.ID
 				fsm.Instances.Save(d, i.ID, i)
@@ -200,8 +201,8 @@ func (s *Service) fill(d *fsm.Draft, x *fsm.CapacityReservation, more int32) err
 		return err
 	}
 	used := func(id fsm.NodeID) fsm.NodeUse { return fsm.UseForDecision(d, id) }
-	want := demand{vcpus: x.VCPUs, memory: x.Memory, arch: typ.Arch, zones: []string{x.Zone}}
-	chosen := place(s.members(d.View()), used, want, int(more))
+	want := scheduler.Request{VCPUs: x.VCPUs, Memory: x.Memory, Arch: typ.Arch, Zones: []string{x.Zone}}
+	chosen := scheduler.Place(s.cluster().Members(d.View()), used, want, int(more))
 	if len(chosen) < int(more) {
 		return cmp.Or(s.errNotOffered(x.Type, x.Zone), errCapacity(x.Type, x.Zone))
 	}
@@ -375,7 +376,7 @@ func (s *Service) ModifyInstanceCapacityReservationAttributes(ctx context.Contex
 	if in.CapacityReservationSpecification == nil {
 		return nil, base.Missing("CapacityReservationSpecification")
 	}
-	asked, err := askedReservation(in.CapacityReservationSpecification)
+	asked, err := parseReservationSpec(in.CapacityReservationSpecification)
 	if err != nil {
 		return nil, err
 	}
@@ -404,9 +405,9 @@ func (s *Service) ModifyInstanceCapacityReservationAttributes(ctx context.Contex
 	return &sdk.ModifyInstanceCapacityReservationAttributesOutput{Return: aws.Bool(true)}, nil
 }
 
-// tendReservations ends capacity reservations whose time is over, takes free room from nodes that can run nothing to others, and forgets those
+// reconcileReservations ends capacity reservations whose time is over, takes free room from nodes that can run nothing to others, and forgets those
 // that have ended a while ago.
-func (s *Service) tendReservations(ctx context.Context) error {
+func (s *Service) reconcileReservations(ctx context.Context) error {
 	var due []fsm.CapacityReservation
 	err := s.Control.View(func(v *fsm.View) error {
 		for _, state := range []string{fsm.ReservationActive, fsm.ReservationCancelled, fsm.ReservationExpired} {
@@ -454,7 +455,7 @@ func (s *Service) astray(v *fsm.View, x fsm.CapacityReservation) int {
 
 // usable tells whether a node can run instances now.
 func (s *Service) usable(v *fsm.View, node fsm.NodeID) bool {
-	return fsm.Members.Has(v, node) && !fsm.IsAbsent(v, node) && s.node(node).hosts()
+	return fsm.Members.Has(v, node) && !fsm.IsAbsent(v, node) && s.cluster().Node(node).Schedulable()
 }
 
 // rehold takes free room from one node that can run nothing to others, if they have enough. The next node has its turn once this is recorded.
@@ -466,8 +467,8 @@ func (s *Service) rehold(d *fsm.Draft, x fsm.CapacityReservation) {
 	}
 	from := x.Free[at]
 	used := func(id fsm.NodeID) fsm.NodeUse { return fsm.UseForDecision(d, id) }
-	want := demand{vcpus: x.VCPUs, memory: x.Memory, arch: typ.Arch, zones: []string{x.Zone}}
-	chosen := place(s.members(d.View()), used, want, int(from.Count))
+	want := scheduler.Request{VCPUs: x.VCPUs, Memory: x.Memory, Arch: typ.Arch, Zones: []string{x.Zone}}
+	chosen := scheduler.Place(s.cluster().Members(d.View()), used, want, int(from.Count))
 	if len(chosen) < int(from.Count) {
 		return
 	}

@@ -16,7 +16,7 @@ import (
 func (r *rig) reserve(typ string, n int32, change func(*sdk.CreateCapacityReservationInput)) string {
 	r.T.Helper()
 	in := reservation(typ, n)
-	in.AvailabilityZone = &r.nodes[0].Zone
+	in.AvailabilityZone = &r.Nodes[0].Zone
 	if change != nil {
 		change(in)
 	}
@@ -29,14 +29,14 @@ func (r *rig) reserve(typ string, n int32, change func(*sdk.CreateCapacityReserv
 
 // launchIn launches an instance in the first zone and has it run.
 func (r *rig) launchIn(typ string, spec *types.CapacityReservationSpecification) (types.Instance, error) {
-	in := launchOf(r.ami, typ, 1, 1)
-	in.Placement = &types.Placement{AvailabilityZone: &r.nodes[0].Zone}
+	in := ec2test.LaunchInput(r.AMI, typ, 1, 1)
+	in.Placement = &types.Placement{AvailabilityZone: &r.Nodes[0].Zone}
 	in.CapacityReservationSpecification = spec
 	out, err := r.Client.RunInstances(r.T.Context(), in)
 	if err != nil {
 		return types.Instance{}, err
 	}
-	r.observe(*out.Instances[0].InstanceId, fsm.InstanceRunning)
+	r.Observe(*out.Instances[0].InstanceId, fsm.InstanceRunning)
 	return out.Instances[0], nil
 }
 
@@ -58,7 +58,7 @@ func TestReservedRoomIsKeptForInstancesOfItsType(t *testing.T) {
 	}
 	_, err := r.launchIn("t3.large", nil)
 	ec2test.WantCode(t, err, "InsufficientInstanceCapacity")
-	_, err = r.Bob.RunInstances(t.Context(), launchOf(r.ami, "t3.nano", 1, 1)) // the image is not his, so he is refused before
+	_, err = r.Bob.RunInstances(t.Context(), ec2test.LaunchInput(r.AMI, "t3.nano", 1, 1)) // the image is not his, so he is refused before
 	ec2test.WantCode(t, err, "InvalidAMIID.NotFound")
 	i, err := r.launchIn("t3.medium", nil)
 	if err != nil || aws.ToString(i.CapacityReservationId) != id {
@@ -67,7 +67,7 @@ func TestReservedRoomIsKeptForInstancesOfItsType(t *testing.T) {
 	if got := r.available(id); got != 3 {
 		t.Errorf("room for %d, want 3", got)
 	}
-	r.observe(*i.InstanceId, fsm.InstanceStopped)
+	r.Observe(*i.InstanceId, fsm.InstanceStopped)
 	if got := r.available(id); got != 4 || describe(t, r, *i.InstanceId)[0].CapacityReservationId != nil {
 		t.Errorf("room for %d after the instance has ended, want 4", got)
 	}
@@ -83,8 +83,8 @@ func TestReservedRoomIsKeptForInstancesOfItsType(t *testing.T) {
 	if _, err := r.launchIn("t3.large", nil); err != nil {
 		t.Errorf("the room of a cancelled reservation is still kept: %v", err)
 	}
-	r.observe(*i.InstanceId, fsm.InstanceStopped)
-	r.promises("in the end")
+	r.Observe(*i.InstanceId, fsm.InstanceStopped)
+	r.CheckAllocations("in the end")
 }
 
 func TestATargetedReservationIsForThoseWhoNameIt(t *testing.T) {
@@ -108,7 +108,7 @@ func TestATargetedReservationIsForThoseWhoNameIt(t *testing.T) {
 	ec2test.WantCode(t, err, "InvalidCapacityReservationId.NotFound")
 	theirs, err := r.Bob.CreateCapacityReservation(t.Context(), func() *sdk.CreateCapacityReservationInput {
 		in := reservation("t3.micro", 1)
-		in.AvailabilityZone = &r.nodes[0].Zone
+		in.AvailabilityZone = &r.Nodes[0].Zone
 		return in
 	}())
 	if err != nil {
@@ -152,7 +152,7 @@ func TestAReservationEndsInTimeAndSurvivesItsNode(t *testing.T) {
 	r, lost := newLossRig(t)
 	tend := func() {
 		t.Helper()
-		if err := r.service.tendReservations(t.Context()); err != nil {
+		if err := r.service.reconcileReservations(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -166,11 +166,11 @@ func TestAReservationEndsInTimeAndSurvivesItsNode(t *testing.T) {
 		on = x.Free[0].Node
 	})
 	node := 0
-	if on == r.nodes[1].ID {
+	if on == r.Nodes[1].ID {
 		node = 1
 	}
-	r.kill(node)
-	r.care(lost)
+	r.Kill(node)
+	r.reconcile(lost)
 	if got := r.available(id); got != 0 {
 		t.Errorf("room for %d on a lost node", got)
 	}
@@ -190,7 +190,7 @@ func TestAReservationEndsInTimeAndSurvivesItsNode(t *testing.T) {
 	if all := state(); len(all) != 1 || all[0].State != types.CapacityReservationStateExpired {
 		t.Errorf("%+v", all)
 	}
-	r.promises("in the end")
+	r.CheckAllocations("in the end")
 	r.Pass(2 * time.Hour)
 	tend()
 	if all := state(); len(all) != 0 {
@@ -216,7 +216,7 @@ func TestCapacityReservationsAreRefusedInAWSsWords(t *testing.T) {
 		{func(in *sdk.CreateCapacityReservationInput) { in.InstanceCount = aws.Int32(1000) }, "InsufficientInstanceCapacity"},
 	} {
 		in := reservation("t3.micro", 1)
-		in.AvailabilityZone = &r.nodes[0].Zone
+		in.AvailabilityZone = &r.Nodes[0].Zone
 		x.change(in)
 		_, err := r.Client.CreateCapacityReservation(t.Context(), in)
 		ec2test.WantCode(t, err, x.code)

@@ -40,9 +40,9 @@ func (s *Service) copySnapshot(d *fsm.Draft, from fsm.SnapshotID, to copyWish) (
 	case !ok:
 		return "", base.NotFound(string(from))
 	case x.State != fsm.SnapshotCompleted:
-		return "", errIncomplete(x)
+		return "", base.Incomplete(x)
 	case len(x.Key) == 0 && (to.encrypted || encryptsAll(d.View(), owner)):
-		return s.recodeSnapshot(d, x, to)
+		return s.copyEncrypted(d, x, to)
 	}
 	id, err := s.NewID("snap")
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *Service) CopySnapshot(ctx context.Context, c *principal.Caller, in *sdk
 	if err != nil {
 		return nil, err
 	}
-	for _, err := range []error{s.checkRegion(in.SourceRegion), checkDescription(in.Description), keyWishOf(in.Encrypted, in.KmsKeyId).check()} {
+	for _, err := range []error{s.checkRegion(in.SourceRegion), base.CheckDescription(in.Description), keyWishOf(in.Encrypted, in.KmsKeyId).check()} {
 		if err != nil {
 			return nil, err
 		}
@@ -106,7 +106,7 @@ func (s *Service) CopyImage(ctx context.Context, c *principal.Caller, in *sdk.Co
 	if err != nil {
 		return nil, err
 	}
-	for _, err := range []error{checkImageName(in.Name), s.checkRegion(in.SourceRegion), checkDescription(in.Description), keyWishOf(in.Encrypted, in.KmsKeyId).check()} {
+	for _, err := range []error{checkImageName(in.Name), s.checkRegion(in.SourceRegion), base.CheckDescription(in.Description), keyWishOf(in.Encrypted, in.KmsKeyId).check()} {
 		if err != nil {
 			return nil, err
 		}
@@ -164,7 +164,7 @@ func (s *Service) CopyImage(ctx context.Context, c *principal.Caller, in *sdk.Co
 
 // copiedImage returns the copy of an image, whose snapshots it puts into a decision.
 func (s *Service) copiedImage(d *fsm.Draft, c *principal.Caller, in *sdk.CopyImageInput, id fsm.ImageID, to copyWish) (fsm.Image, error) {
-	x, err := visibleImage(d.View(), base.Account(c), fsm.ImageID(*in.SourceImageId))
+	x, err := base.VisibleImage(d.View(), base.Account(c), fsm.ImageID(*in.SourceImageId))
 	if err != nil {
 		return x, err
 	}

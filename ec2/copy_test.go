@@ -15,7 +15,7 @@ import (
 func TestACopyOfAnImageSharesItsData(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	ami := r.image()
+	ami := r.Image()
 	in := &sdk.CopyImageInput{Name: str("copy"), SourceImageId: &ami, SourceRegion: str(ec2test.Region), ClientToken: str("once")}
 	made, err := r.Client.CopyImage(ctx, in)
 	if err != nil {
@@ -68,7 +68,7 @@ func TestACopyOfAnImageSharesItsData(t *testing.T) {
 func TestACopyOfAPlainSnapshotIsEncrypted(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	ami := r.image()
+	ami := r.Image()
 	const from = "snap-0123456789abcdef0"
 	out, err := r.Client.CopySnapshot(ctx, &sdk.CopySnapshotInput{SourceSnapshotId: str(from), SourceRegion: str(ec2test.Region), Encrypted: aws.Bool(true), Description: str("safe")})
 	if err != nil {
@@ -100,12 +100,12 @@ func TestACopyOfAPlainSnapshotIsEncrypted(t *testing.T) {
 	if got := state(); got != types.ImageStatePending {
 		t.Errorf("the image is %s while its snapshot is copied", got)
 	}
-	r.service.cfg.Storage = &memStorage{control: r.Group, broken: errors.New("out of order")}
-	if err := r.service.recode(ctx); err == nil {
+	r.service.cfg.Storage = &ec2test.Storage{Control: r.Group, Broken: errors.New("out of order")}
+	if err := r.service.encryptCopies(ctx); err == nil {
 		t.Error("a copy that cannot be made is not reported")
 	}
-	r.service.cfg.Storage = &memStorage{control: r.Group}
-	if err := r.service.recode(ctx); err != nil {
+	r.service.cfg.Storage = &ec2test.Storage{Control: r.Group}
+	if err := r.service.encryptCopies(ctx); err != nil {
 		t.Fatal(err)
 	}
 	if x := see(*out.SnapshotId); x.State != types.SnapshotStateCompleted || !*x.Encrypted {
@@ -125,7 +125,7 @@ func TestACopyOfAPlainSnapshotIsEncrypted(t *testing.T) {
 
 func TestASnapshotIsCopied(t *testing.T) {
 	r := newRig(t)
-	r.image()
+	r.Image()
 	const from = "snap-0123456789abcdef0"
 	out, err := r.Client.CopySnapshot(t.Context(), &sdk.CopySnapshotInput{SourceSnapshotId: str(from), SourceRegion: str(ec2test.Region), TagSpecifications: []types.TagSpecification{
 		{ResourceType: types.ResourceTypeSnapshot, Tags: []types.Tag{{Key: str("k"), Value: str("v")}}},

@@ -14,7 +14,7 @@ import (
 func TestAnInstanceHasFewerProcessorsThanItsType(t *testing.T) {
 	r := newStorageRig(t)
 	out, err := r.Client.RunInstances(r.ctx, &sdk.RunInstancesInput{
-		ImageId: str(r.image()), InstanceType: types.InstanceTypeC5Xlarge, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
+		ImageId: str(r.Image()), InstanceType: types.InstanceTypeC5Xlarge, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
 		CpuOptions: &types.CpuOptionsRequest{ThreadsPerCore: aws.Int32(1)},
 	})
 	r.ok(err)
@@ -35,7 +35,7 @@ func TestAnInstanceHasFewerProcessorsThanItsType(t *testing.T) {
 		return err
 	}
 	has(2, 1, 4)
-	r.observe(id, fsm.InstanceRunning)
+	r.Observe(id, fsm.InstanceRunning)
 	ec2test.WantCode(t, modify(1), "IncorrectInstanceState")
 	r.stop(id)
 	ec2test.WantCode(t, modify(0), "InvalidParameterValue")

@@ -30,7 +30,7 @@ func (s *Service) CreateImage(ctx context.Context, c *principal.Caller, in *ec2.
 	if err := constants.Supports(in, "InstanceId", "Name", "Description", "NoReboot", "TagSpecifications"); err != nil {
 		return nil, err
 	}
-	if err := checkDescription(in.Description); err != nil {
+	if err := base.CheckDescription(in.Description); err != nil {
 		return nil, err
 	}
 	tags, err := base.SpecifiedTags(in.TagSpecifications, types.ResourceTypeImage, types.ResourceTypeSnapshot)

@@ -28,7 +28,7 @@ func credits(t *testing.T, r *rig, ids ...string) (out []string) {
 
 func TestAnInstanceTellsItsCreditsAsTheyWereAsked(t *testing.T) {
 	r := newRig(t)
-	in := launchOf(r.image(), "t3.nano", 1, 1)
+	in := ec2test.LaunchInput(r.Image(), "t3.nano", 1, 1)
 	in.CreditSpecification = &types.CreditSpecificationRequest{CpuCredits: str("standard")} // Packer does so for each burstable type
 	launched, err := r.Client.RunInstances(t.Context(), in)
 	if err != nil {
@@ -56,7 +56,7 @@ func TestAnInstanceTellsItsCreditsAsTheyWereAsked(t *testing.T) {
 
 func TestCreditsAreToldOfBurstableTypesAlone(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	burst, steady := r.run(ami, "t3.nano", 1)[0], r.run(ami, "c5.large", 1)[0]
 	all, err := r.Client.DescribeInstanceCreditSpecifications(t.Context(), &sdk.DescribeInstanceCreditSpecificationsInput{})
 	if err != nil || len(all.InstanceCreditSpecifications) != 1 || *all.InstanceCreditSpecifications[0].InstanceId != burst || *all.InstanceCreditSpecifications[0].CpuCredits != "unlimited" {
@@ -84,7 +84,7 @@ func TestCreditsAreToldOfBurstableTypesAlone(t *testing.T) {
 
 func TestNewInstancesGetTheCreditsOfTheirFamily(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	want := func(typ string, family burstFamily, expected string) {
 		t.Helper()
 		id := r.run(ami, typ, 1)[0]

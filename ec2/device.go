@@ -82,7 +82,7 @@ func checkVolume(d blockdevice.Volume) error {
 	case d.Snapshot.ID != "" && d.Snapshot.Account == "":
 		return base.NotFound(string(d.Snapshot.ID))
 	case d.Snapshot.ID != "" && d.Snapshot.State != fsm.SnapshotCompleted:
-		return errIncomplete(d.Snapshot)
+		return base.Incomplete(d.Snapshot)
 	}
 	return shapeVolume(&fsm.Volume{Snapshot: d.Snapshot.ID}, d.Shape, d.Snapshot.Size)
 }

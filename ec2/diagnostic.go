@@ -23,7 +23,7 @@ func (s *Service) SendDiagnosticInterrupt(ctx context.Context, c *principal.Call
 	if err != nil {
 		return nil, err
 	}
-	if i.Arch == archARM {
+	if i.Arch == base.ArchARM {
 		return nil, base.Bad(base.CodeUnsupported, "The instance '%s' takes no diagnostic interrupt: its architecture, arm64, has none.", i.ID)
 	}
 	if i.State != fsm.InstanceRunning {

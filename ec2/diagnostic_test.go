@@ -12,7 +12,7 @@ import (
 
 func TestADiagnosticInterruptGoesToAnInstanceThatRuns(t *testing.T) {
 	r, _ := newLossRig(t)
-	id := r.runOn(0, "t3.nano")
+	id := r.RunOn(0, "t3.nano")
 	interrupt := func() error {
 		_, err := r.Client.SendDiagnosticInterrupt(t.Context(), &sdk.SendDiagnosticInterruptInput{InstanceId: &id})
 		return err
@@ -20,6 +20,6 @@ func TestADiagnosticInterruptGoesToAnInstanceThatRuns(t *testing.T) {
 	if err := interrupt(); err != nil || !slices.Equal(r.interrupted, []fsm.InstanceID{fsm.InstanceID(id)}) {
 		t.Errorf("%v, %v", r.interrupted, err)
 	}
-	r.observe(id, fsm.InstanceStopped)
+	r.Observe(id, fsm.InstanceStopped)
 	ec2test.WantCode(t, interrupt(), "IncorrectInstanceState")
 }

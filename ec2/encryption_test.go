@@ -38,7 +38,7 @@ func TestAnEncryptedVolumeAndAllThatIsMadeOfItHaveItsKey(t *testing.T) {
 	in.DryRun = nil
 	made, err := r.Client.CreateVolume(r.ctx, in)
 	r.ok(err)
-	x := r.record(*made.VolumeId)
+	x := r.VolumeRecord(*made.VolumeId)
 	if !*made.Encrypted || made.KmsKeyId == nil {
 		t.Errorf("%+v", made)
 	}
@@ -46,14 +46,14 @@ func TestAnEncryptedVolumeAndAllThatIsMadeOfItHaveItsKey(t *testing.T) {
 	in.ClientToken = nil // the SDK has written one into the request
 	second, err := r.Client.CreateVolume(r.ctx, in)
 	r.ok(err)
-	if bytes.Equal(r.record(*second.VolumeId).Key, x.Key) {
+	if bytes.Equal(r.VolumeRecord(*second.VolumeId).Key, x.Key) {
 		t.Error("two volumes have one key")
 	}
 	snap, err := r.Client.CreateSnapshot(r.ctx, &sdk.CreateSnapshotInput{VolumeId: made.VolumeId})
 	r.ok(err)
 	clone, err := r.Client.CreateVolume(r.ctx, &sdk.CreateVolumeInput{AvailabilityZone: str(storageZone), SnapshotId: snap.SnapshotId, Encrypted: aws.Bool(false)})
 	r.ok(err)
-	if !*snap.Encrypted || !*clone.Encrypted || !bytes.Equal(r.record(*clone.VolumeId).Key, x.Key) {
+	if !*snap.Encrypted || !*clone.Encrypted || !bytes.Equal(r.VolumeRecord(*clone.VolumeId).Key, x.Key) {
 		t.Errorf("snapshot %t, clone %t", *snap.Encrypted, *clone.Encrypted)
 	}
 	found, err := r.Client.DescribeVolumes(r.ctx, &sdk.DescribeVolumesInput{Filters: []types.Filter{{Name: str("encrypted"), Values: []string{"true"}}}})
@@ -63,7 +63,7 @@ func TestAnEncryptedVolumeAndAllThatIsMadeOfItHaveItsKey(t *testing.T) {
 	}
 	_, err = r.Client.ModifySnapshotAttribute(r.ctx, &sdk.ModifySnapshotAttributeInput{SnapshotId: snap.SnapshotId, UserIds: []string{ec2test.BobID}})
 	ec2test.WantCode(t, err, "InvalidParameter")
-	image, err := r.Client.RegisterImage(r.ctx, registration(*snap.SnapshotId, "encrypted"))
+	image, err := r.Client.RegisterImage(r.ctx, ec2test.RegisterInput(*snap.SnapshotId, "encrypted"))
 	r.ok(err)
 	_, err = r.Client.ModifyImageAttribute(r.ctx, &sdk.ModifyImageAttributeInput{ImageId: image.ImageId, LaunchPermission: &types.LaunchPermissionModifications{
 		Add: []types.LaunchPermission{{Group: types.PermissionGroupAll}},
@@ -73,7 +73,7 @@ func TestAnEncryptedVolumeAndAllThatIsMadeOfItHaveItsKey(t *testing.T) {
 
 func TestAnAccountHasAllNewVolumesEncrypted(t *testing.T) {
 	r := newStorageRig(t)
-	plain := r.blocks(map[int64]byte{0: 1})
+	plain := r.BuildSnapshot(map[int64]byte{0: 1})
 	_, err := r.Client.EnableEbsEncryptionByDefault(r.ctx, &sdk.EnableEbsEncryptionByDefaultInput{})
 	r.ok(err)
 	got, err := r.Client.GetEbsEncryptionByDefault(r.ctx, &sdk.GetEbsEncryptionByDefaultInput{})
@@ -83,13 +83,13 @@ func TestAnAccountHasAllNewVolumesEncrypted(t *testing.T) {
 	if !*got.EbsEncryptionByDefault || *key.KmsKeyId != "alias/aws/ebs" {
 		t.Errorf("%t, %s", *got.EbsEncryptionByDefault, *key.KmsKeyId)
 	}
-	r.opens(r.record(r.volume(1)))
+	r.opens(r.VolumeRecord(r.volume(1)))
 	clone, err := r.Client.CreateVolume(r.ctx, &sdk.CreateVolumeInput{AvailabilityZone: str(storageZone), SnapshotId: &plain})
 	r.ok(err)
-	if x := r.record(*clone.VolumeId); len(x.Key) == 0 {
+	if x := r.VolumeRecord(*clone.VolumeId); len(x.Key) == 0 {
 		t.Errorf("%+v", x)
 	}
-	started, err := r.ebs.StartSnapshot(r.ctx, &ebssdk.StartSnapshotInput{VolumeSize: aws.Int64(1)})
+	started, err := r.EBS.StartSnapshot(r.ctx, &ebssdk.StartSnapshotInput{VolumeSize: aws.Int64(1)})
 	r.ok(err)
 	if started.SseType != ebstypes.SSETypeSseKms || started.KmsKeyArn == nil {
 		t.Errorf("a snapshot that is written by blocks is %s", started.SseType)
@@ -105,7 +105,7 @@ func TestAnAccountHasAllNewVolumesEncrypted(t *testing.T) {
 	}
 	_, err = r.Client.DisableEbsEncryptionByDefault(r.ctx, &sdk.DisableEbsEncryptionByDefaultInput{})
 	r.ok(err)
-	if x := r.record(r.volume(1)); len(x.Key) > 0 {
+	if x := r.VolumeRecord(r.volume(1)); len(x.Key) > 0 {
 		t.Error("a volume is encrypted though nothing says so any more")
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"hive/awsd/catalogue/cataloguetest"
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
+	"hive/ec2/vmimport"
 	"hive/fsm"
 	"hive/service/iam/actions"
 )
@@ -32,7 +33,7 @@ import (
 // operations are those that have a handler.
 func operations(t *testing.T) (ops []*protocol.Operation) {
 	t.Helper()
-	handlers := ec2api.Bind(New(Config{}))
+	handlers := ec2api.Bind(wholeAPI{New(Config{}), vmimport.New(New(Config{}).Core, vmimport.Config{})})
 	all, err := ec2api.API().Operations()
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +77,7 @@ func newEveryRig(t *testing.T) *everyRig {
 	r.running, r.stopped = r.instance(fsm.InstanceRunning), r.instance(fsm.InstanceStopped)
 	r.giveTPM(r.running)
 	r.volume, r.attached = r.storageRig.volume(1), r.storageRig.volume(1)
-	r.snapshot = r.blocks(map[int64]byte{0: 1})
+	r.snapshot = r.BuildSnapshot(map[int64]byte{0: 1})
 	r.attach(r.attached, r.running)
 	r.made(&sdk.CreateKeyPairInput{KeyName: str("pair")}, nil)
 	images := &sdk.DescribeImagesOutput{}
@@ -111,7 +112,7 @@ func profileNamed(name string) *types.IamInstanceProfileSpecification {
 func (r *everyRig) attach(volume, instance string) {
 	r.T.Helper()
 	r.made(&sdk.AttachVolumeInput{VolumeId: &volume, InstanceId: &instance, Device: str("/dev/sdf")}, nil)
-	r.Must(&fsm.SetVolumeAttached{ID: fsm.VolumeID(volume), Generation: r.record(volume).Generation})
+	r.Must(&fsm.SetVolumeAttached{ID: fsm.VolumeID(volume), Generation: r.VolumeRecord(volume).Generation})
 }
 
 // made calls an operation as alice, which must be done, and puts its answer into out.
@@ -164,7 +165,7 @@ func (r *everyRig) newClerk() *sdk.Client {
 	door := httptest.NewServer(cataloguetest.Watch(r.T, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: clerkKey{principal.Caller{Account: ec2test.AliceID, ARN: arn, UserID: id, UserName: "clerk"}},
 		Authorizer: access.NewAuthorizer(r.Group, plainSealer{}, r.Now),
-		Services:   []awsd.Service{{API: ec2api.API(), Handlers: ec2api.Bind(r.service), Access: actions.New(ec2test.Region, r.Group.View).Access("ec2")}},
+		Services:   []awsd.Service{{API: ec2api.API(), Handlers: ec2api.Bind(r.api), Access: actions.New(ec2test.Region, r.Group.View).Access("ec2")}},
 	})))
 	r.T.Cleanup(door.Close)
 	return sdk.New(sdk.Options{
@@ -258,11 +259,11 @@ func (r *everyRig) requests() []any {
 		&sdk.ModifyInstanceMetadataOptionsInput{InstanceId: &r.running, HttpTokens: types.HttpTokensStateRequired},
 		&sdk.ModifyPrivateDnsNameOptionsInput{InstanceId: &r.running, PrivateDnsHostnameType: types.HostnameTypeIpName},
 		&sdk.RebootInstancesInput{InstanceIds: []string{r.running}},
-		registration(r.snapshot, "fresh"),
+		ec2test.RegisterInput(r.snapshot, "fresh"),
 		&sdk.ReplaceIamInstanceProfileAssociationInput{AssociationId: &r.tie, IamInstanceProfile: profileNamed("batch")},
 		&sdk.ReportInstanceStatusInput{Instances: []string{r.running}, Status: types.ReportStatusTypeImpaired, ReasonCodes: []types.ReportInstanceReasonCodes{types.ReportInstanceReasonCodesUnresponsive}},
 		&sdk.ResetImageAttributeInput{ImageId: &r.image, Attribute: types.ResetImageAttributeNameLaunchPermission},
-		launchOf(r.image, "t3.nano", 1, 1),
+		ec2test.LaunchInput(r.image, "t3.nano", 1, 1),
 		&sdk.SendDiagnosticInterruptInput{InstanceId: &r.running},
 		&sdk.StartInstancesInput{InstanceIds: []string{r.stopped}},
 		&sdk.StopInstancesInput{InstanceIds: []string{r.running}},

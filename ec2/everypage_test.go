@@ -91,12 +91,12 @@ func (r *everyRig) crowd() (churn func(i int)) {
 		x := one{volume: r.storageRig.volume(1)}
 		tags := []types.Tag{{Key: str("a"), Value: str("b")}}
 		r.made(&sdk.CreateTagsInput{Resources: []string{x.volume}, Tags: tags}, nil)
-		x.snapshot = r.blocks(map[int64]byte{0: 1})
+		x.snapshot = r.BuildSnapshot(map[int64]byte{0: 1})
 		image := &sdk.RegisterImageOutput{}
-		r.made(registration(x.snapshot, fmt.Sprint("image ", i)), image)
+		r.made(ec2test.RegisterInput(x.snapshot, fmt.Sprint("image ", i)), image)
 		x.image = *image.ImageId
 		launched := &sdk.RunInstancesOutput{}
-		in := launchOf(r.image, "t3.nano", 1, 1)
+		in := ec2test.LaunchInput(r.image, "t3.nano", 1, 1)
 		in.IamInstanceProfile = profileNamed("web")
 		r.made(in, launched)
 		x.instance = *launched.Instances[0].InstanceId
@@ -114,15 +114,15 @@ func (r *everyRig) crowd() (churn func(i int)) {
 		r.made(&sdk.DeregisterImageInput{ImageId: &x.image}, nil)
 		r.made(&sdk.DeleteSnapshotInput{SnapshotId: &x.snapshot}, nil)
 		r.made(&sdk.TerminateInstancesInput{InstanceIds: []string{x.instance}}, nil)
-		r.observe(x.instance, fsm.InstanceTerminated)
+		r.Observe(x.instance, fsm.InstanceTerminated)
 		add(100 + i)
 	}
 }
 
 func TestEveryListHasAllRowsOnceWhileTheyComeAndGo(t *testing.T) {
 	r, tried, several := newEveryRig(t), 0, 0
-	for i := range r.nodes {
-		r.nodes[i].VCPUs, r.nodes[i].MemoryMiB = 400, 1<<20
+	for i := range r.Nodes {
+		r.Nodes[i].VCPUs, r.Nodes[i].MemoryMiB = 400, 1<<20
 	}
 	churn := r.crowd()
 	for n, op := range operations(t) {
@@ -178,8 +178,8 @@ func TestEveryListHasAllRowsOnceWhileTheyComeAndGo(t *testing.T) {
 
 func TestEveryPagesTokenIsGoodForItsRequestAlone(t *testing.T) {
 	r, tokens := newEveryRig(t), map[string]string{}
-	for i := range r.nodes {
-		r.nodes[i].VCPUs, r.nodes[i].MemoryMiB = 400, 1<<20
+	for i := range r.Nodes {
+		r.Nodes[i].VCPUs, r.Nodes[i].MemoryMiB = 400, 1<<20
 	}
 	r.crowd()
 	var paged []*protocol.Operation

@@ -4,6 +4,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/ec2/ec2test"
 	"hive/fsm"
 )
 
@@ -12,8 +13,8 @@ var recycledResources = kindOfResource{
 		for _, kind := range []string{"volume", "snapshot", "image"} {
 			r.retain(fsm.RetentionRule{Type: kind, Days: 7, Match: []fsm.TagMatch{{Key: "retained"}}})
 		}
-		volume, snapshot, image := r.storageRig.volume(1), r.blocks(nil), &sdk.RegisterImageOutput{}
-		r.made(registration(r.used, "retained"), image)
+		volume, snapshot, image := r.storageRig.volume(1), r.BuildSnapshot(nil), &sdk.RegisterImageOutput{}
+		r.made(ec2test.RegisterInput(r.used, "retained"), image)
 		r.made(&sdk.CreateTagsInput{Resources: []string{volume, snapshot, *image.ImageId}, Tags: []types.Tag{{Key: str("retained"), Value: str("")}}}, nil)
 		r.made(&sdk.DeleteVolumeInput{VolumeId: &volume}, nil)
 		r.made(&sdk.DeleteSnapshotInput{SnapshotId: &snapshot}, nil)

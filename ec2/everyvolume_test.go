@@ -9,7 +9,7 @@ import (
 var volumeChanges = kindOfResource{
 	make: func(r *everyRig) func() []any {
 		r.made(&sdk.ModifyVolumeInput{VolumeId: &r.volume, Size: aws.Int32(2)}, nil)
-		locked := r.blocks(map[int64]byte{0: 1})
+		locked := r.BuildSnapshot(map[int64]byte{0: 1})
 		r.made(&sdk.LockSnapshotInput{SnapshotId: &locked, LockMode: types.LockModeGovernance, LockDuration: aws.Int32(1)}, nil)
 		zones := []string{storageZone}
 		r.made(&sdk.EnableFastSnapshotRestoresInput{SourceSnapshotIds: []string{locked}, AvailabilityZones: zones}, nil)

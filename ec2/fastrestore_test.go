@@ -12,7 +12,7 @@ import (
 
 func TestFastRestoresAreKeptForEachAccountAndZone(t *testing.T) {
 	r := newStorageRig(t)
-	id := r.blocks(map[int64]byte{0: 7})
+	id := r.BuildSnapshot(map[int64]byte{0: 7})
 	zones := []string{storageZone}
 	enable := func(want string, in sdk.EnableFastSnapshotRestoresInput) *sdk.EnableFastSnapshotRestoresOutput {
 		t.Helper()

@@ -13,11 +13,12 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
+	"hive/ec2/vmimport"
 )
 
 // filterNames are the filters that an operation of a service without any state says that it takes.
 func filterNames(t *testing.T, op *protocol.Operation) []string {
-	return operation.FilterNames(t.Context(), op, ec2api.Bind(New(Config{}))[op.Name])
+	return operation.FilterNames(t.Context(), op, ec2api.Bind(wholeAPI{New(Config{}), vmimport.New(New(Config{}).Core, vmimport.Config{})})[op.Name])
 }
 
 // filtersOf returns the member of a request that has the filters, or an invalid value.

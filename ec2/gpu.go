@@ -1,7 +1,6 @@
 package ec2
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/ec2/base"
 	"hive/fsm"
 )
 
@@ -42,7 +42,7 @@ func gpuFamily(name string, gpus map[int]int) (out []instanceType) {
 		if times > 1 {
 			size = strconv.Itoa(times) + size
 		}
-		out = append(out, instanceType{Name: name + "." + size, VCPUs: 4 * times, Memory: int64(times) << 14, Arch: archX86, Threads: 2, Current: true, GPUs: gpus[times]})
+		out = append(out, instanceType{Name: name + "." + size, VCPUs: 4 * times, Memory: int64(times) << 14, Arch: base.ArchX86, Threads: 2, Current: true, GPUs: gpus[times]})
 	}
 	return out
 }
@@ -71,37 +71,4 @@ func (t instanceType) meetsAccelerators(want *types.InstanceRequirementsRequest)
 		(len(want.AcceleratorTypes) == 0 || t.GPUs > 0 && slices.Contains(want.AcceleratorTypes, types.AcceleratorTypeGpu)) &&
 		(len(want.AcceleratorNames) == 0 || t.GPUs > 0 && slices.Contains(want.AcceleratorNames, m.asked)) &&
 		(len(want.AcceleratorManufacturers) == 0 || t.GPUs > 0 && slices.Contains(want.AcceleratorManufacturers, types.AcceleratorManufacturer(strings.ToLower(m.maker))))
-}
-
-// gpuDemand is the GPUs that an instance needs.
-type gpuDemand struct {
-	count  int
-	family string
-	inUse  func(fsm.NodeID) int // of that family
-}
-
-func gpusFor(v *fsm.View, i fsm.Instance) gpuDemand {
-	family := fsm.Family(i.Type)
-	return gpuDemand{i.GPUs, family, func(node fsm.NodeID) int { return fsm.GPUsInUse(v, node, family) }}
-}
-
-// of returns how many GPUs a node has for the instance's type.
-func (d gpuDemand) of(n NodeInfo) int {
-	if d.count == 0 {
-		return 0
-	}
-	return n.GPUs[d.family]
-}
-
-// left returns how many of them are not promised.
-func (d gpuDemand) left(n NodeInfo) int {
-	if d.count == 0 {
-		return 0
-	}
-	return max(d.of(n)-d.inUse(n.ID), 0)
-}
-
-// missing says that a node has too few GPUs, however empty it is.
-func (d gpuDemand) missing(n NodeInfo) string {
-	return fmt.Sprintf("has %d GPUs for %s types, and the instance needs %d (hive config gpus=… names them, and hive doctor checks them)", d.of(n), d.family, d.count)
 }

@@ -16,7 +16,7 @@ import (
 
 // giveGPUs makes the second node large, and gives it GPUs for g4dn.
 func (r *rig) giveGPUs(n int) {
-	r.nodes[1].GPUs, r.nodes[1].VCPUs, r.nodes[1].MemoryMiB = map[string]int{"g4dn": n}, 256, 1<<20
+	r.Nodes[1].GPUs, r.Nodes[1].VCPUs, r.Nodes[1].MemoryMiB = map[string]int{"g4dn": n}, 256, 1<<20
 }
 
 func TestTypesWithGPUsAreOfferedWhereThereAreSome(t *testing.T) {
@@ -34,7 +34,7 @@ func TestTypesWithGPUsAreOfferedWhereThereAreSome(t *testing.T) {
 	if names, _ := offered(); names != nil {
 		t.Errorf("without GPUs: %v", names)
 	}
-	ec2test.WantCode(t, r.tryRun(r.image(), "g4dn.xlarge", 1), "Unsupported")
+	ec2test.WantCode(t, r.tryRun(r.Image(), "g4dn.xlarge", 1), "Unsupported")
 	r.giveGPUs(2)
 	names, all := offered()
 	if want := []string{"g4dn.16xlarge", "g4dn.2xlarge", "g4dn.4xlarge", "g4dn.8xlarge", "g4dn.xlarge"}; !slices.Equal(names, want) {
@@ -50,14 +50,14 @@ func TestTypesWithGPUsAreOfferedWhereThereAreSome(t *testing.T) {
 		t.Errorf("by requirements: %+v, %v", found, err)
 	}
 	_, err = r.Client.CreateCapacityReservation(t.Context(), &sdk.CreateCapacityReservationInput{
-		InstanceType: str("g4dn.xlarge"), InstanceCount: aws.Int32(1), InstancePlatform: types.CapacityReservationInstancePlatformLinuxUnix, AvailabilityZone: &r.nodes[1].Zone,
+		InstanceType: str("g4dn.xlarge"), InstanceCount: aws.Int32(1), InstancePlatform: types.CapacityReservationInstancePlatformLinuxUnix, AvailabilityZone: &r.Nodes[1].Zone,
 	})
 	ec2test.WantCode(t, err, "UnsupportedOperation")
 }
 
 func TestNoGPUIsGivenTwice(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	r.giveGPUs(2)
 	ec2test.WantCode(t, r.tryRun(ami, "g4dn.xlarge", 3), "InsufficientInstanceCapacity")
 	ids := r.run(ami, "g4dn.xlarge", 2)
@@ -82,14 +82,14 @@ func TestNoGPUIsGivenTwice(t *testing.T) {
 		t.Errorf("they have %v", got)
 	}
 
-	r.observe(ids[0], fsm.InstanceStopped)
+	r.Observe(ids[0], fsm.InstanceStopped)
 	next := r.run(ami, "g4dn.2xlarge", 1)[0]
 	r.Must(claim(next))
 	if got := r.recordOf(next).Devices; !slices.Equal(got, []string{"a"}) {
 		t.Errorf("the next one has %v", got)
 	}
-	why := r.whyNot(ids[0])
-	if !strings.Contains(why[r.nodes[1].ID], "0 GPUs left") || !strings.Contains(why[r.nodes[0].ID], "0 GPUs for g4dn") || r.whyNot(next)[r.nodes[1].ID] != "" {
+	why := r.placementError(ids[0])
+	if !strings.Contains(why[r.Nodes[1].ID], "0 GPUs left") || !strings.Contains(why[r.Nodes[0].ID], "0 GPUs for g4dn") || r.placementError(next)[r.Nodes[1].ID] != "" {
 		t.Errorf("%v", why)
 	}
 	start := &sdk.StartInstancesInput{InstanceIds: ids[:1]}

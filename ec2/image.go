@@ -57,24 +57,6 @@ func stateOfImage(v *fsm.View, image fsm.Image) types.ImageState {
 	return state
 }
 
-// visibleImage is an image that an account may launch.
-func visibleImage(v *fsm.View, who fsm.AccountID, id fsm.ImageID) (fsm.Image, error) {
-	x, ok := fsm.Images.Get(v, id)
-	if !ok || !x.LaunchableBy(who) {
-		return x, base.NotFound(string(id))
-	}
-	return x, nil
-}
-
-// ownImage is an account's own image.
-func ownImage(v *fsm.View, owner fsm.AccountID, id fsm.ImageID) (fsm.Image, error) {
-	x, err := visibleImage(v, owner, id)
-	if err == nil && x.Account != owner {
-		err = base.Bad("AuthFailure", "Not authorized for image:%s", id)
-	}
-	return x, err
-}
-
 func (r imageRow) each(values func(fsm.BlockMapping) string) []string {
 	var out []string
 	for _, m := range r.Mappings {
@@ -295,7 +277,7 @@ func (s *Service) DeregisterImage(ctx context.Context, c *principal.Caller, in *
 	}
 	var image fsm.Image
 	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		if image, err = ownImage(v, base.Account(c), fsm.ImageID(id)); err != nil {
+		if image, err = base.OwnImage(v, base.Account(c), fsm.ImageID(id)); err != nil {
 			return nil, err
 		}
 		if err := s.errProtected(v, image); err != nil {

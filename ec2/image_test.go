@@ -15,8 +15,8 @@ import (
 
 func TestAnImageIsRegisteredToldAndDeregistered(t *testing.T) {
 	r := newStorageRig(t)
-	snap := r.blocks(map[int64]byte{0: 1})
-	in := registration(snap, "debian 12 (cloud)")
+	snap := r.BuildSnapshot(map[int64]byte{0: 1})
+	in := ec2test.RegisterInput(snap, "debian 12 (cloud)")
 	in.Description, in.ImdsSupport = str("a system"), types.ImdsSupportValuesV20
 	in.TagSpecifications = []types.TagSpecification{{ResourceType: types.ResourceTypeImage, Tags: []types.Tag{{Key: str("a"), Value: str("b")}}}}
 	in.BlockDeviceMappings = append(in.BlockDeviceMappings,
@@ -49,11 +49,11 @@ func TestAnImageIsRegisteredToldAndDeregistered(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), *made.ImageId) {
 		t.Errorf("the image is not named: %v", err)
 	}
-	_, err = r.Client.RegisterImage(r.ctx, registration(snap, *in.Name))
+	_, err = r.Client.RegisterImage(r.ctx, ec2test.RegisterInput(snap, *in.Name))
 	ec2test.WantCode(t, err, "InvalidAMIName.Duplicate")
 	gone, err := r.Client.DeregisterImage(r.ctx, &sdk.DeregisterImageInput{ImageId: made.ImageId, DeleteAssociatedSnapshots: aws.Bool(true)})
 	r.ok(err)
-	if len(gone.DeleteSnapshotResults) != 1 || gone.DeleteSnapshotResults[0].ReturnCode != types.SnapshotReturnCodesSuccess || r.snapshot(snap).ID != "" {
+	if len(gone.DeleteSnapshotResults) != 1 || gone.DeleteSnapshotResults[0].ReturnCode != types.SnapshotReturnCodesSuccess || r.SnapshotRecord(snap).ID != "" {
 		t.Errorf("%+v", gone.DeleteSnapshotResults)
 	}
 	_, err = r.Client.DeregisterImage(r.ctx, &sdk.DeregisterImageInput{ImageId: made.ImageId})
@@ -62,7 +62,7 @@ func TestAnImageIsRegisteredToldAndDeregistered(t *testing.T) {
 
 func TestAnImageHasAnEncryptedEmptyDevice(t *testing.T) {
 	r := newRig(t)
-	r.image()
+	r.Image()
 	disk := &types.EbsBlockDevice{VolumeSize: aws.Int32(10), VolumeType: types.VolumeTypeGp3, Encrypted: aws.Bool(true), Iops: aws.Int32(100)}
 	in := &sdk.RegisterImageInput{Name: str("data"), RootDeviceName: str("/dev/sda1"), BlockDeviceMappings: []types.BlockDeviceMapping{
 		{DeviceName: str("/dev/sda1"), Ebs: &types.EbsBlockDevice{SnapshotId: str("snap-0123456789abcdef0")}}, {DeviceName: str("/dev/sdb"), Ebs: disk},
@@ -100,8 +100,8 @@ func TestAnImageHasAnEncryptedEmptyDevice(t *testing.T) {
 
 func TestAWrongRegistrationIsRefusedInAWSsWords(t *testing.T) {
 	r := newStorageRig(t)
-	snap := r.blocks(map[int64]byte{0: 1})
-	pending, err := r.ebs.StartSnapshot(r.ctx, startOf(1))
+	snap := r.BuildSnapshot(map[int64]byte{0: 1})
+	pending, err := r.EBS.StartSnapshot(r.ctx, startOf(1))
 	r.ok(err)
 	for name, c := range map[string]struct {
 		edit func(*sdk.RegisterImageInput)
@@ -137,7 +137,7 @@ func TestAWrongRegistrationIsRefusedInAWSsWords(t *testing.T) {
 		"dry run":          {func(in *sdk.RegisterImageInput) { in.DryRun = aws.Bool(true) }, "DryRunOperation"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in := registration(snap, "an image")
+			in := ec2test.RegisterInput(snap, "an image")
 			c.edit(in)
 			_, err := r.Client.RegisterImage(r.ctx, in)
 			ec2test.WantCode(t, err, c.code)
@@ -153,7 +153,7 @@ func TestAWrongRegistrationIsRefusedInAWSsWords(t *testing.T) {
 
 func TestAnImageIsSharedAndTakenBack(t *testing.T) {
 	r := newStorageRig(t)
-	made, err := r.Client.RegisterImage(r.ctx, registration(r.blocks(map[int64]byte{0: 1}), "shared"))
+	made, err := r.Client.RegisterImage(r.ctx, ec2test.RegisterInput(r.BuildSnapshot(map[int64]byte{0: 1}), "shared"))
 	r.ok(err)
 	id := made.ImageId
 	bobSees := func() bool {
@@ -215,12 +215,12 @@ func TestAnInstanceBecomesAnImage(t *testing.T) {
 	out, err := r.Client.DescribeImages(r.ctx, &sdk.DescribeImagesInput{ImageIds: []string{*made.ImageId}})
 	r.ok(err)
 	x := out.Images[0]
-	if x.State != types.ImageStateAvailable || *x.SourceInstanceId != id || x.BootMode != types.BootModeValuesUefi || len(x.BlockDeviceMappings) != 2 || r.storage.freezes != 2 {
-		t.Errorf("%d freezes, %+v", r.storage.freezes, x)
+	if x.State != types.ImageStateAvailable || *x.SourceInstanceId != id || x.BootMode != types.BootModeValuesUefi || len(x.BlockDeviceMappings) != 2 || r.Storage.Freezes != 2 {
+		t.Errorf("%d freezes, %+v", r.Storage.Freezes, x)
 	}
 	_, err = r.Client.CreateImage(r.ctx, &sdk.CreateImageInput{InstanceId: &id, Name: str("copy of it")})
 	ec2test.WantCode(t, err, "InvalidAMIName.Duplicate")
-	r.storage.broken = errBroken
+	r.Storage.Broken = errBroken
 	_, err = r.Client.CreateImage(r.ctx, &sdk.CreateImageInput{InstanceId: &id, Name: str("another copy")})
 	ec2test.WantCode(t, err, "Unavailable")
 	r.View(func(v *fsm.View) {
@@ -236,7 +236,7 @@ func TestAnInstanceBecomesAnImage(t *testing.T) {
 
 func TestAnImageIsPendingWhileItsSnapshotIs(t *testing.T) {
 	r := newStorageRig(t)
-	pending, err := r.ebs.StartSnapshot(r.ctx, startOf(1))
+	pending, err := r.EBS.StartSnapshot(r.ctx, startOf(1))
 	r.ok(err)
 	image := fsm.Image{ID: "ami-00000000000000001", Account: ec2test.AliceID, Name: "pending", RootDevice: "/dev/sda1", Mappings: []fsm.BlockMapping{{Device: "/dev/sda1", Snapshot: fsm.SnapshotID(*pending.SnapshotId)}}}
 	r.Must(&fsm.RegisterImage{Image: image})
@@ -257,10 +257,10 @@ func TestAnImageIsPendingWhileItsSnapshotIs(t *testing.T) {
 
 func TestAnImageUnderAPublicNameIsAmazons(t *testing.T) {
 	r := newStorageRig(t)
-	snap := r.blocks(map[int64]byte{0: 1})
-	made, err := r.Client.RegisterImage(r.ctx, registration(snap, "amzn2-ami-minimal-hvm-2.0"))
+	snap := r.BuildSnapshot(map[int64]byte{0: 1})
+	made, err := r.Client.RegisterImage(r.ctx, ec2test.RegisterInput(snap, "amzn2-ami-minimal-hvm-2.0"))
 	r.ok(err)
-	_, err = r.Client.RegisterImage(r.ctx, registration(snap, "amzn2-ami-minimal-hvm-mine"))
+	_, err = r.Client.RegisterImage(r.ctx, ec2test.RegisterInput(snap, "amzn2-ami-minimal-hvm-mine"))
 	r.ok(err)
 	const name = "/aws/service/ami-amazon-linux-latest/amzn2-ami-minimal-hvm-x86_64-ebs"
 	r.View(func(v *fsm.View) {

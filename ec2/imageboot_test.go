@@ -6,11 +6,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"hive/ec2/ec2test"
 )
 
 func TestWhatARegistrationDoesNotSayOfTheImageStaysUnsaid(t *testing.T) {
 	r := newStorageRig(t)
-	snap := r.blocks(map[int64]byte{0: 1})
+	snap := r.BuildSnapshot(map[int64]byte{0: 1})
 	for _, c := range []struct {
 		mode types.BootModeValues
 		ena  *bool
@@ -22,7 +24,7 @@ func TestWhatARegistrationDoesNotSayOfTheImageStaysUnsaid(t *testing.T) {
 		{types.BootModeValuesUefiPreferred, aws.Bool(true), types.InstanceBootModeValuesUefi},
 	} {
 		t.Run("boot mode "+string(c.mode), func(t *testing.T) {
-			in := registration(snap, "boots by "+string(c.mode))
+			in := ec2test.RegisterInput(snap, "boots by "+string(c.mode))
 			in.BootMode, in.EnaSupport = c.mode, c.ena
 			made, err := r.Client.RegisterImage(r.ctx, in)
 			r.ok(err)

@@ -67,7 +67,7 @@ func (s *Service) changeImage(ctx context.Context, c *principal.Caller, id *stri
 		return err
 	}
 	err = s.Decide(ctx, dry, func(d *fsm.Draft) error {
-		x, err := ownImage(d.View(), base.Account(c), fsm.ImageID(name))
+		x, err := base.OwnImage(d.View(), base.Account(c), fsm.ImageID(name))
 		if err == nil {
 			err = change(&x)
 		}

@@ -23,7 +23,7 @@ func images(t *testing.T, client *sdk.Client, in *sdk.DescribeImagesInput) int {
 
 func TestADeprecatedImageIsLeftOutForOthers(t *testing.T) {
 	r := newRig(t)
-	ami, ctx := r.image(), t.Context()
+	ami, ctx := r.Image(), t.Context()
 	if _, err := r.Client.ModifyImageAttribute(ctx, &sdk.ModifyImageAttributeInput{ImageId: &ami, LaunchPermission: &types.LaunchPermissionModifications{Add: []types.LaunchPermission{{UserId: str(ec2test.BobID)}}}}); err != nil {
 		t.Fatal(err)
 	}
@@ -57,11 +57,11 @@ func TestADeprecatedImageIsLeftOutForOthers(t *testing.T) {
 
 func TestADisabledImageCannotBeLaunched(t *testing.T) {
 	r := newRig(t)
-	ami, ctx := r.image(), t.Context()
+	ami, ctx := r.Image(), t.Context()
 	if _, err := r.Client.DisableImage(ctx, &sdk.DisableImageInput{ImageId: &ami}); err != nil {
 		t.Fatal(err)
 	}
-	_, err := r.Client.RunInstances(ctx, launchOf(ami, "t3.nano", 1, 1))
+	_, err := r.Client.RunInstances(ctx, ec2test.LaunchInput(ami, "t3.nano", 1, 1))
 	ec2test.WantCode(t, err, "InvalidAMIID.Unavailable")
 	if n, all := images(t, r.Client, &sdk.DescribeImagesInput{}), images(t, r.Client, &sdk.DescribeImagesInput{IncludeDisabled: aws.Bool(true)}); n != 0 || all != 1 {
 		t.Errorf("listed: %d, with disabled ones %d", n, all)
@@ -74,7 +74,7 @@ func TestADisabledImageCannotBeLaunched(t *testing.T) {
 
 func TestAProtectedImageIsNotDeregistered(t *testing.T) {
 	r := newRig(t)
-	ami, ctx := r.image(), t.Context()
+	ami, ctx := r.Image(), t.Context()
 	if _, err := r.Client.EnableImageDeregistrationProtection(ctx, &sdk.EnableImageDeregistrationProtectionInput{ImageId: &ami, WithCooldown: aws.Bool(true)}); err != nil {
 		t.Fatal(err)
 	}

@@ -15,10 +15,6 @@ import (
 	"hive/fsm"
 )
 
-func launchOf(ami, typ string, least, most int32) *sdk.RunInstancesInput {
-	return &sdk.RunInstancesInput{ImageId: &ami, InstanceType: types.InstanceType(typ), MinCount: &least, MaxCount: &most}
-}
-
 func describe(t testing.TB, r *rig, ids ...string) []types.Instance {
 	t.Helper()
 	out, err := r.Client.DescribeInstances(t.Context(), &sdk.DescribeInstancesInput{InstanceIds: ids})
@@ -34,12 +30,12 @@ func describe(t testing.TB, r *rig, ids ...string) []types.Instance {
 
 func TestAnInstanceLivesThroughAllItsStates(t *testing.T) {
 	r := newRig(t)
-	ctx, ami := t.Context(), r.image()
+	ctx, ami := t.Context(), r.Image()
 	key, err := r.Client.CreateKeyPair(ctx, &sdk.CreateKeyPairInput{KeyName: str("k"), KeyType: types.KeyTypeEd25519})
 	if err != nil {
 		t.Fatal(err)
 	}
-	in := launchOf(ami, "t3.micro", 1, 1)
+	in := ec2test.LaunchInput(ami, "t3.micro", 1, 1)
 	in.KeyName, in.UserData = key.KeyName, str(base64.StdEncoding.EncodeToString([]byte("#!/bin/sh\n")))
 	in.BlockDeviceMappings = []types.BlockDeviceMapping{
 		{DeviceName: str("/dev/sdf"), Ebs: &types.EbsBlockDevice{VolumeSize: aws.Int32(3), DeleteOnTermination: aws.Bool(false)}},
@@ -58,7 +54,7 @@ func TestAnInstanceLivesThroughAllItsStates(t *testing.T) {
 		!strings.HasPrefix(*i.PrivateIpAddress, "172.31.") || *i.PrivateDnsName != "ip-"+strings.ReplaceAll(*i.PrivateIpAddress, ".", "-")+".us-test-1.compute.internal" {
 		t.Errorf("launched %+v", i)
 	}
-	r.observe(id, fsm.InstanceRunning)
+	r.Observe(id, fsm.InstanceRunning)
 	i = describe(t, r, id)[0]
 	if i.State.Name != "running" || *i.State.Code != 16 || i.StateReason != nil {
 		t.Errorf("running: %+v", i)
@@ -91,7 +87,7 @@ func TestAnInstanceLivesThroughAllItsStates(t *testing.T) {
 		if s := states[0]; string(s.PreviousState.Name) != step.previous || string(s.CurrentState.Name) != step.current {
 			t.Errorf("%s: from %s to %s", step.name, s.PreviousState.Name, s.CurrentState.Name)
 		}
-		r.observe(id, step.observed)
+		r.Observe(id, step.observed)
 	}
 	i = describe(t, r, id)[0]
 	if i.State.Name != "terminated" || *i.StateReason.Code != "Client.UserInitiatedShutdown" || len(i.BlockDeviceMappings) != 0 || i.PrivateIpAddress != nil ||
@@ -109,7 +105,7 @@ func TestAnInstanceLivesThroughAllItsStates(t *testing.T) {
 		if left != 1 {
 			t.Errorf("%d volumes left, want the one with DeleteOnTermination=false", left)
 		}
-		for _, n := range r.nodes {
+		for _, n := range r.Nodes {
 			if u := fsm.UseOf(v, n.ID); u != (fsm.NodeUse{}) {
 				t.Errorf("%s still promises %+v", n.ID, u)
 			}
@@ -119,7 +115,7 @@ func TestAnInstanceLivesThroughAllItsStates(t *testing.T) {
 
 func TestLaunchesSpreadOverNodesUntilTheyAreFull(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	ids := r.run(ami, "t3.large", 2) // 2 vCPUs, 8192 MiB: one for each node
 	nodes := map[fsm.NodeID]bool{}
 	r.View(func(v *fsm.View) {
@@ -131,27 +127,27 @@ func TestLaunchesSpreadOverNodesUntilTheyAreFull(t *testing.T) {
 	if len(nodes) != 2 {
 		t.Errorf("two instances on %v", nodes)
 	}
-	_, err := r.Client.RunInstances(t.Context(), launchOf(ami, "t3.large", 2, 2))
+	_, err := r.Client.RunInstances(t.Context(), ec2test.LaunchInput(ami, "t3.large", 2, 2))
 	ec2test.WantCode(t, err, "InsufficientInstanceCapacity")
-	out, err := r.Client.RunInstances(t.Context(), launchOf(ami, "t3.large", 1, 5))
+	out, err := r.Client.RunInstances(t.Context(), ec2test.LaunchInput(ami, "t3.large", 1, 5))
 	if err != nil || len(out.Instances) != 1 {
 		t.Errorf("MinCount 1 of 5 on one free node: %v, %v", out, err)
 	}
-	_, err = r.Client.RunInstances(t.Context(), launchOf(ami, "t3.nano", 1, 1))
+	_, err = r.Client.RunInstances(t.Context(), ec2test.LaunchInput(ami, "t3.nano", 1, 1))
 	ec2test.WantCode(t, err, "InsufficientInstanceCapacity")
-	_, err = r.Client.RunInstances(t.Context(), launchOf(ami, "r5.4xlarge", 1, 1))
+	_, err = r.Client.RunInstances(t.Context(), ec2test.LaunchInput(ami, "r5.4xlarge", 1, 1))
 	ec2test.WantCode(t, err, "Unsupported") // it would not fit on an empty node either
 }
 
 func TestLaunchesAtOncePromiseNoMoreThanThereIs(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	var mu sync.Mutex // guards what follows
 	addresses, full := map[string]bool{}, 0
 	var all sync.WaitGroup
 	for range 20 {
 		all.Go(func() {
-			out, err := r.Client.RunInstances(t.Context(), launchOf(ami, "t3.medium", 1, 1)) // 4096 MiB: two on each node
+			out, err := r.Client.RunInstances(t.Context(), ec2test.LaunchInput(ami, "t3.medium", 1, 1)) // 4096 MiB: two on each node
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -167,7 +163,7 @@ func TestLaunchesAtOncePromiseNoMoreThanThereIs(t *testing.T) {
 		t.Errorf("%d launches with addresses of their own, %d refused, want 6 and 14", len(addresses), full)
 	}
 	r.View(func(v *fsm.View) {
-		for _, n := range r.nodes {
+		for _, n := range r.Nodes {
 			if u := fsm.UseOf(v, n.ID); u.Memory != 8192 {
 				t.Errorf("%s promises %+v", n.ID, u)
 			}
@@ -177,13 +173,13 @@ func TestLaunchesAtOncePromiseNoMoreThanThereIs(t *testing.T) {
 
 func TestAnArchitectureThatNoNodeRunsIsUnsupported(t *testing.T) {
 	r := newRig(t)
-	_, err := r.Client.RunInstances(t.Context(), launchOf(r.armImage(), "t4g.nano", 1, 1))
+	_, err := r.Client.RunInstances(t.Context(), ec2test.LaunchInput(r.armImage(), "t4g.nano", 1, 1))
 	ec2test.WantCode(t, err, "Unsupported")
 }
 
 func TestAZoneIsHonoured(t *testing.T) {
 	r := newRig(t)
-	in := launchOf(r.image(), "t3.micro", 3, 3)
+	in := ec2test.LaunchInput(r.Image(), "t3.micro", 3, 3)
 	in.Placement = &types.Placement{AvailabilityZone: str("us-test-1b")}
 	out, err := r.Client.RunInstances(t.Context(), in)
 	if err != nil {
@@ -198,7 +194,7 @@ func TestAZoneIsHonoured(t *testing.T) {
 
 func TestTheSameClientTokenLaunchesOnce(t *testing.T) {
 	r := newRig(t)
-	in := launchOf(r.image(), "t3.micro", 2, 2)
+	in := ec2test.LaunchInput(r.Image(), "t3.micro", 2, 2)
 	in.ClientToken = str("once")
 	first, err := r.Client.RunInstances(t.Context(), in)
 	if err != nil {
@@ -218,7 +214,7 @@ func TestTheSameClientTokenLaunchesOnce(t *testing.T) {
 
 func TestBadLaunchesAreRefusedInTheWordsOfEC2(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	for _, x := range []struct {
 		name, code string
 		change     func(*sdk.RunInstancesInput)
@@ -283,7 +279,7 @@ func TestBadLaunchesAreRefusedInTheWordsOfEC2(t *testing.T) {
 		}},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			in := launchOf(ami, "t3.micro", 1, 1)
+			in := ec2test.LaunchInput(ami, "t3.micro", 1, 1)
 			x.change(in)
 			_, err := r.Client.RunInstances(t.Context(), in)
 			ec2test.WantCode(t, err, x.code)
@@ -296,9 +292,9 @@ func TestBadLaunchesAreRefusedInTheWordsOfEC2(t *testing.T) {
 
 func TestInstancesAreFoundByFiltersAndInPages(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	ids := r.run(ami, "t3.nano", 7)
-	r.observe(ids[0], fsm.InstanceRunning)
+	r.Observe(ids[0], fsm.InstanceRunning)
 	_, err := r.Client.CreateTags(t.Context(), &sdk.CreateTagsInput{Resources: ids[:2], Tags: []types.Tag{{Key: str("role"), Value: str("web*1")}}})
 	if err != nil {
 		t.Fatal(err)
@@ -363,7 +359,7 @@ func TestInstancesAreFoundByFiltersAndInPages(t *testing.T) {
 
 func TestBadDescribesAreRefusedInTheWordsOfEC2(t *testing.T) {
 	r := newRig(t)
-	ids := r.run(r.image(), "t3.nano", 6)
+	ids := r.run(r.Image(), "t3.nano", 6)
 	first, err := r.Client.DescribeInstances(t.Context(), &sdk.DescribeInstancesInput{MaxResults: aws.Int32(5)})
 	if err != nil {
 		t.Fatal(err)
@@ -390,5 +386,19 @@ func TestBadDescribesAreRefusedInTheWordsOfEC2(t *testing.T) {
 	ec2test.WantCode(t, err, "InvalidInstanceID.NotFound")
 	if _, err = r.Bob.DescribeInstances(t.Context(), &sdk.DescribeInstancesInput{NextToken: first.NextToken}); err == nil {
 		t.Error("another account's token is good")
+	}
+}
+
+func TestTheRecordsOfALaunchLieSideBySide(t *testing.T) {
+	r := newRig(t)
+	first, all := map[string]bool{}, map[string]bool{}
+	for _, i := range describe(t, r, r.run(r.Image(), "t3.nano", 3)...) {
+		for _, id := range []string{*i.InstanceId, *i.NetworkInterfaces[0].NetworkInterfaceId, *i.BlockDeviceMappings[0].Ebs.VolumeId} {
+			digits := id[len(id)-17:]
+			first[digits[:sharedDigits]], all[digits] = true, true
+		}
+	}
+	if len(first) != 1 || len(all) != 9 {
+		t.Errorf("the ids have the digits %v", all)
 	}
 }

@@ -35,9 +35,6 @@ type statusRow struct {
 	zone  string // its zone's id
 }
 
-// attends reports whether the node acts for its instances.
-func (n NodeInfo) attends(v *fsm.View) bool { return n.Alive && !n.Unleased && !fsm.IsAbsent(v, n.ID) }
-
 // since is when one of the events was first seen since the guest began; 0: not.
 func (r statusRow) since(codes ...string) int64 {
 	for _, e := range r.Events {
@@ -132,7 +129,7 @@ func (s *Service) DescribeInstanceStatus(ctx context.Context, c *principal.Calle
 			var out []statusRow
 			for _, r := range all {
 				if r.State == fsm.InstanceRunning || aws.ToBool(in.IncludeAllInstances) {
-					out = append(out, statusRow{r.Instance, s.node(r.Node).attends(v), s.ZoneID(r.Zone)})
+					out = append(out, statusRow{r.Instance, s.cluster().Node(r.Node).Healthy(v), s.ZoneID(r.Zone)})
 				}
 			}
 			return out, err
@@ -213,7 +210,7 @@ func (s *Service) GetConsoleScreenshot(
 	if err != nil {
 		return nil, err
 	}
-	if i.Arch == archARM {
+	if i.Arch == base.ArchARM {
 		return nil, base.Bad(base.CodeUnsupported, "The instance '%s' has no screen: those of the architecture arm64 have a serial console only.", i.ID)
 	}
 	notRunning := base.Bad("IncorrectInstanceState", "The instance '%s' has no screen, because it is not running.", i.ID)

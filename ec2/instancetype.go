@@ -13,6 +13,7 @@ import (
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/ec2/network"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 )
 
@@ -22,7 +23,7 @@ func (s *Service) runnable() []instanceType {
 	var out []instanceType
 	for _, t := range instanceTypes {
 		if slices.ContainsFunc(nodes, t.runsOn) {
-			t.TPM = slices.ContainsFunc(nodes, func(n NodeInfo) bool { return n.TPM && t.runsOn(n) })
+			t.TPM = slices.ContainsFunc(nodes, func(n scheduler.Node) bool { return n.TPM && t.runsOn(n) })
 			out = append(out, t)
 		}
 	}
@@ -30,12 +31,12 @@ func (s *Service) runnable() []instanceType {
 }
 
 // runsOn tells whether a node runs instances of the type, if it is large enough.
-func (t instanceType) runsOn(n NodeInfo) bool {
-	return slices.Contains(n.Caps, CapEC2) && n.runs(t.Arch) && n.GPUs[fsm.Family(t.Name)] >= t.GPUs
+func (t instanceType) runsOn(n scheduler.Node) bool {
+	return slices.Contains(n.Caps, scheduler.CapEC2) && n.Supports(t.Arch) && n.GPUs[fsm.Family(t.Name)] >= t.GPUs
 }
 
-// fits tells whether a node that was empty could run an instance of the type.
-func (n NodeInfo) fits(t instanceType) bool {
+// fitsOn reports whether an empty node could run an instance of the type.
+func (t instanceType) fitsOn(n scheduler.Node) bool {
 	return t.runsOn(n) && n.VCPUs >= t.VCPUs && n.MemoryMiB >= t.Memory
 }
 
@@ -43,7 +44,7 @@ func (t instanceType) cores() int { return t.VCPUs / t.Threads }
 
 // bootModes are what images for the type can boot by.
 func (t instanceType) bootModes() []types.BootModeType {
-	if t.Arch == archARM {
+	if t.Arch == base.ArchARM {
 		return []types.BootModeType{types.BootModeTypeUefi}
 	}
 	return []types.BootModeType{types.BootModeTypeLegacyBios, types.BootModeTypeUefi}
@@ -252,7 +253,7 @@ func (s *Service) offerings(kind types.LocationType) []offering {
 	nodes := s.cfg.Nodes()
 	for _, t := range instanceTypes {
 		for _, n := range nodes {
-			if o := (offering{t.Name, where(n.Zone), kind}); n.fits(t) && !slices.Contains(out, o) {
+			if o := (offering{t.Name, where(n.Zone), kind}); t.fitsOn(n) && !slices.Contains(out, o) {
 				out = append(out, o)
 			}
 		}

@@ -15,7 +15,7 @@ import (
 func TestAnInstanceTakesAnExistingInterfaceAndLeavesIt(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	ami := r.image()
+	ami := r.Image()
 	if err := r.service.EnsureDefaultVPC(ctx, ec2test.AliceID); err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestAnInstanceTakesAnExistingInterfaceAndLeavesIt(t *testing.T) {
 	if _, err := r.Client.TerminateInstances(ctx, &sdk.TerminateInstancesInput{InstanceIds: []string{*i.InstanceId}}); err != nil {
 		t.Fatal(err)
 	}
-	r.observe(*i.InstanceId, fsm.InstanceTerminated)
+	r.Observe(*i.InstanceId, fsm.InstanceTerminated)
 	left, err := r.Client.DescribeNetworkInterfaces(ctx, &sdk.DescribeNetworkInterfacesInput{NetworkInterfaceIds: []string{*nic.NetworkInterfaceId}})
 	if err != nil || left.NetworkInterfaces[0].Status != types.NetworkInterfaceStatusAvailable || left.NetworkInterfaces[0].Attachment != nil {
 		t.Errorf("%+v, %v", left, err)

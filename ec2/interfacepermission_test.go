@@ -20,7 +20,7 @@ func TestAnotherAccountAttachesAnInterfaceByPermission(t *testing.T) {
 		Instances: []fsm.Instance{{ID: instance, Account: ec2test.BobID, Image: "ami-bob", Type: "t3.nano", Zone: "us-test-1a", Node: "n-node1"}},
 		Capacity:  []fsm.NodeCapacity{{Node: "n-node1", VCPUs: 1, Memory: 1}},
 	})
-	r.observe(instance, fsm.InstanceRunning)
+	r.Observe(instance, fsm.InstanceRunning)
 	attach := func() (*sdk.AttachNetworkInterfaceOutput, error) {
 		return r.Bob.AttachNetworkInterface(ctx, &sdk.AttachNetworkInterfaceInput{InstanceId: aws.String(instance), NetworkInterfaceId: n.NetworkInterfaceId, DeviceIndex: aws.Int32(1)})
 	}

@@ -8,7 +8,6 @@ import (
 	"crypto/rsa"
 	"crypto/sha1" //nolint:gosec // AWS's fingerprint of a created RSA key
 	"crypto/x509"
-	"encoding/base64"
 	"encoding/hex"
 	"encoding/pem"
 	"errors"
@@ -26,6 +25,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/fsm"
+	"hive/internal/sshkey"
 )
 
 const (
@@ -255,7 +255,7 @@ func importedKey(material []byte) (ssh.PublicKey, error) {
 	if _, _, options, _, err := ssh.ParseAuthorizedKey(material); err == nil && len(options) > 0 {
 		return nil, errKeyFormat("options such as from= or command= would not reach the instance; remove them")
 	}
-	public, err := parsePublicKey(material)
+	public, err := sshkey.Parse(material)
 	marked := bytes.HasPrefix(material, []byte("\ufeff")) // the parser would skip that line and take the next key
 	if advice := protocol.EncodingAdvice(string(material)); advice != "" && (err != nil || marked) {
 		return nil, base.Bad("InvalidKey.Format", "Key is not in valid OpenSSH public key format.%s", advice)
@@ -267,54 +267,6 @@ func importedKey(material []byte) (ssh.PublicKey, error) {
 		return nil, errKeyFormat("the key type " + kind + " is not supported; use RSA or ED25519")
 	}
 	return public, nil
-}
-
-func parsePublicKey(material []byte) (ssh.PublicKey, error) {
-	if public, _, _, _, err := ssh.ParseAuthorizedKey(material); err == nil {
-		return public, nil
-	}
-	der := material
-	if block, _ := pem.Decode(material); block != nil {
-		der = block.Bytes
-	} else if body, ok := ssh2Body(material); ok {
-		der = body
-	} else if raw, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(string(material)), "")); err == nil {
-		der = raw
-	}
-	if public, err := ssh.ParsePublicKey(der); err == nil {
-		return public, nil
-	}
-	if k, err := x509.ParsePKCS1PublicKey(der); err == nil {
-		return ssh.NewPublicKey(k)
-	}
-	k, err := x509.ParsePKIXPublicKey(der)
-	if err != nil {
-		return nil, err
-	}
-	return ssh.NewPublicKey(k)
-}
-
-// ssh2Body is the key in an SSH public key file: between its marks are headers ("Tag: value", a line that ends in \ goes on
-// in the next one), then the key in base64 (RFC 4716, section 3).
-func ssh2Body(material []byte) ([]byte, bool) {
-	const begin, end = "---- BEGIN SSH2 PUBLIC KEY ----", "---- END SSH2 PUBLIC KEY ----"
-	text, found := strings.CutPrefix(strings.TrimSpace(string(material)), begin)
-	text, ended := strings.CutSuffix(text, end)
-	if !found || !ended {
-		return nil, false
-	}
-	var body strings.Builder
-	inHeader := false
-	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		if inHeader || strings.Contains(line, ":") {
-			inHeader = strings.HasSuffix(line, `\`)
-			continue
-		}
-		body.WriteString(line)
-	}
-	raw, err := base64.StdEncoding.DecodeString(body.String())
-	return raw, err == nil
 }
 
 // keyRow is a key pair and its tags.

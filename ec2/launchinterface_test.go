@@ -63,10 +63,10 @@ func device(index int32, change func(*types.InstanceNetworkInterfaceSpecificatio
 func TestInstancesAreLaunchedWithSeveralInterfaces(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	ami := r.image()
+	ami := r.Image()
 	home, other := r.twoVPCs()
 	own := r.nic(other)
-	in := launchOf(ami, "t3.small", 1, 1)
+	in := ec2test.LaunchInput(ami, "t3.small", 1, 1)
 	in.NetworkInterfaces = []types.InstanceNetworkInterfaceSpecification{
 		device(2, func(n *types.InstanceNetworkInterfaceSpecification) { n.NetworkInterfaceId = own.NetworkInterfaceId }),
 		device(1, func(n *types.InstanceNetworkInterfaceSpecification) {
@@ -104,11 +104,11 @@ func TestInstancesAreLaunchedWithSeveralInterfaces(t *testing.T) {
 	if err != nil || len(found.Reservations) != 1 {
 		t.Errorf("%+v, %v", found, err)
 	}
-	r.observe(*i.InstanceId, fsm.InstanceRunning)
+	r.Observe(*i.InstanceId, fsm.InstanceRunning)
 	if _, err := r.Client.TerminateInstances(ctx, &sdk.TerminateInstancesInput{InstanceIds: []string{*i.InstanceId}}); err != nil {
 		t.Fatal(err)
 	}
-	r.observe(*i.InstanceId, fsm.InstanceTerminated)
+	r.Observe(*i.InstanceId, fsm.InstanceTerminated)
 	left, err := r.Client.DescribeNetworkInterfaces(ctx, &sdk.DescribeNetworkInterfacesInput{})
 	if err != nil || len(left.NetworkInterfaces) != 2 || left.NetworkInterfaces[0].Status != types.NetworkInterfaceStatusAvailable {
 		t.Errorf("after the termination: %+v, %v", left, err)
@@ -117,8 +117,8 @@ func TestInstancesAreLaunchedWithSeveralInterfaces(t *testing.T) {
 
 func TestEachOfManyInstancesGetsItsInterfaces(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
-	in := launchOf(ami, "t3.nano", 2, 2)
+	ami := r.Image()
+	in := ec2test.LaunchInput(ami, "t3.nano", 2, 2)
 	in.NetworkInterfaces = []types.InstanceNetworkInterfaceSpecification{device(0, nil), device(1, nil)}
 	out, err := r.Client.RunInstances(t.Context(), in)
 	if err != nil {
@@ -138,7 +138,7 @@ func TestEachOfManyInstancesGetsItsInterfaces(t *testing.T) {
 
 func TestLaunchesWithImpossibleInterfacesAreRefused(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	home, _ := r.twoVPCs()
 	own := r.nic(home)
 	far, err := r.Client.DescribeSubnets(t.Context(), &sdk.DescribeSubnetsInput{Filters: []types.Filter{{Name: aws.String("availability-zone"), Values: []string{"us-test-1b"}}}})
@@ -164,7 +164,7 @@ func TestLaunchesWithImpossibleInterfacesAreRefused(t *testing.T) {
 			n.SecondaryPrivateIpAddressCount = aws.Int32(2)
 		})}},
 	} {
-		in := launchOf(ami, "t3.nano", x.count, x.count)
+		in := ec2test.LaunchInput(ami, "t3.nano", x.count, x.count)
 		in.NetworkInterfaces = x.nics
 		t.Log(x.name)
 		_, err := r.Client.RunInstances(t.Context(), in)
@@ -175,9 +175,9 @@ func TestLaunchesWithImpossibleInterfacesAreRefused(t *testing.T) {
 func TestInterfacesAreAttachedAndDetached(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	ami := r.image()
+	ami := r.Image()
 	home, other := r.twoVPCs()
-	in := launchOf(ami, "t3.nano", 1, 1)
+	in := ec2test.LaunchInput(ami, "t3.nano", 1, 1)
 	in.SubnetId = &home
 	out, err := r.Client.RunInstances(ctx, in)
 	if err != nil {
@@ -199,7 +199,7 @@ func TestInterfacesAreAttachedAndDetached(t *testing.T) {
 	}
 	_, err = attach(one, 1)
 	ec2test.WantCode(t, err, "IncorrectState") // it is pending
-	r.observe(*id, fsm.InstanceRunning)
+	r.Observe(*id, fsm.InstanceRunning)
 	_, err = attach(one, 0)
 	ec2test.WantAnswer(t, "the primary interface's index", err, "InvalidParameterValue", "Instance '"+*id+"' already has an interface attached at device index '0'.")
 	tie, err := attach(one, 1)
@@ -242,7 +242,7 @@ func TestInterfacesAreAttachedAndDetached(t *testing.T) {
 	if _, err := r.Client.StopInstances(ctx, &sdk.StopInstancesInput{InstanceIds: []string{*id}}); err != nil {
 		t.Fatal(err)
 	}
-	r.observe(*id, fsm.InstanceStopped)
+	r.Observe(*id, fsm.InstanceStopped)
 	if tie, err = attach(two, 1); err != nil || state(two) != "attached" {
 		t.Fatalf("to a stopped instance: %s, %v", state(two), err)
 	}

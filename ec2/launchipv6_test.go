@@ -33,7 +33,7 @@ func (r *rig) sixSubnet(assign bool) (id, start string) {
 
 func TestInstancesAreLaunchedWithIPv6Addresses(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	plain, start := r.sixSubnet(false)
 	assigning, _ := r.sixSubnet(true)
 	fixed := []types.InstanceIpv6Address{{Ipv6Address: aws.String(start + "::beef")}}
@@ -54,7 +54,7 @@ func TestInstancesAreLaunchedWithIPv6Addresses(t *testing.T) {
 			in.Ipv6AddressCount, in.NetworkInterfaces = aws.Int32(1), []types.InstanceNetworkInterfaceSpecification{device(0, nil)}
 		}, "InvalidParameterCombination"},
 	} {
-		in := launchOf(ami, "t3.nano", x.n, x.n)
+		in := ec2test.LaunchInput(ami, "t3.nano", x.n, x.n)
 		x.change(in)
 		out, err := r.Client.RunInstances(t.Context(), in)
 		if ec2test.WantCode(t, err, x.code); err != nil {
@@ -78,14 +78,14 @@ func TestInstancesAreLaunchedWithIPv6Addresses(t *testing.T) {
 
 func TestInterfacesOfALaunchHaveIPv6AddressesAndPrefixes(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	subnet, start := r.sixSubnet(true)
 	nics := []types.LaunchTemplateInstanceNetworkInterfaceSpecificationRequest{
 		{DeviceIndex: aws.Int32(0), SubnetId: &subnet, PrimaryIpv6: aws.Bool(true), Ipv6Addresses: []types.InstanceIpv6AddressRequest{{Ipv6Address: aws.String(start + "::10")}}},
 		{DeviceIndex: aws.Int32(1), SubnetId: &subnet, Ipv6AddressCount: aws.Int32(1), Ipv6Prefixes: []types.Ipv6PrefixSpecificationRequest{{Ipv6Prefix: aws.String(start + ":7::/80")}}},
 	}
 	template := r.template("six", types.RequestLaunchTemplateData{InstanceType: "t3.nano", NetworkInterfaces: nics})
-	in := launchOf(ami, "t3.nano", 1, 1)
+	in := ec2test.LaunchInput(ami, "t3.nano", 1, 1)
 	in.LaunchTemplate = &types.LaunchTemplateSpecification{LaunchTemplateId: &template}
 	out, err := r.Client.RunInstances(t.Context(), in)
 	if err != nil {

@@ -101,7 +101,7 @@ func TestLaunchTemplatesAreRefusedAsInEC2(t *testing.T) {
 func TestInstancesAreLaunchedFromATemplate(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	ami := r.image()
+	ami := r.Image()
 	id := r.template("web", types.RequestLaunchTemplateData{
 		ImageId: &ami, InstanceType: "t3.nano", UserData: str("aGk="),
 		TagSpecifications: []types.LaunchTemplateTagSpecificationRequest{{ResourceType: "instance", Tags: []types.Tag{{Key: str("Name"), Value: str("web")}}}},
@@ -136,7 +136,7 @@ func TestInstancesAreLaunchedFromATemplate(t *testing.T) {
 // TestATemplateKeepsWhatOnlyALaunchRefuses: the answer warns of it.
 func TestATemplateKeepsWhatOnlyALaunchRefuses(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	out, err := r.Client.CreateLaunchTemplate(t.Context(), &sdk.CreateLaunchTemplateInput{LaunchTemplateName: str("later"), LaunchTemplateData: &types.RequestLaunchTemplateData{
 		ImageId: &ami, InstanceType: "t3.nano", KernelId: str("aki-1"),
 	}})

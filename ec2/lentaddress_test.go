@@ -35,7 +35,7 @@ func (r *rig) stop(id string) {
 	if _, err := r.Client.StopInstances(r.T.Context(), &sdk.StopInstancesInput{InstanceIds: []string{id}}); err != nil {
 		r.T.Fatal(err)
 	}
-	r.observe(id, fsm.InstanceStopped)
+	r.Observe(id, fsm.InstanceStopped)
 }
 
 func (r *rig) startAgain(id string) {
@@ -43,11 +43,11 @@ func (r *rig) startAgain(id string) {
 	if _, err := r.Client.StartInstances(r.T.Context(), &sdk.StartInstancesInput{InstanceIds: []string{id}}); err != nil {
 		r.T.Fatal(err)
 	}
-	r.observe(id, fsm.InstanceRunning)
+	r.Observe(id, fsm.InstanceRunning)
 }
 
 func askedPublic(ami string, public bool) *sdk.RunInstancesInput {
-	in := launchOf(ami, "t3.nano", 1, 1)
+	in := ec2test.LaunchInput(ami, "t3.nano", 1, 1)
 	in.NetworkInterfaces = []types.InstanceNetworkInterfaceSpecification{{DeviceIndex: aws.Int32(0), AssociatePublicIpAddress: &public}}
 	return in
 }
@@ -55,9 +55,9 @@ func askedPublic(ami string, public bool) *sdk.RunInstancesInput {
 func TestAnInstanceHasAPublicAddressWhileItRuns(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	ami := r.image()
+	ami := r.Image()
 	before := r.run(ami, "t3.nano", 1)[0] // there is no pool yet
-	r.observe(before, fsm.InstanceRunning)
+	r.Observe(before, fsm.InstanceRunning)
 	if i := r.instance(before); i.PublicIpAddress != nil || i.NetworkInterfaces[0].Association != nil {
 		t.Errorf("without a pool: %+v", i)
 	}
@@ -77,7 +77,7 @@ func TestAnInstanceHasAPublicAddressWhileItRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := *out.Instances[0].InstanceId
-	r.observe(id, fsm.InstanceRunning)
+	r.Observe(id, fsm.InstanceRunning)
 	i := r.instance(id)
 	public := aws.ToString(i.PublicIpAddress)
 	name := fsm.PublicName(ec2test.Region, public)
@@ -119,7 +119,7 @@ func TestAnInstanceHasAPublicAddressWhileItRuns(t *testing.T) {
 	launch.ClientToken = nil
 	_, err = r.Client.RunInstances(ctx, launch)
 	ec2test.WantCode(t, err, "InsufficientAddressCapacity")
-	without := launchOf(ami, "t3.nano", 1, 1)
+	without := ec2test.LaunchInput(ami, "t3.nano", 1, 1)
 	without.Placement = launch.Placement
 	if out, err := r.Client.RunInstances(ctx, without); err != nil || out.Instances[0].PublicIpAddress != nil {
 		t.Errorf("the pool is empty: %+v, %v", out, err)
@@ -130,8 +130,8 @@ func TestAnElasticIPReplacesTheAddressOfTheLaunch(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
 	r.pool(fsm.AddressPool{Range: "192.0.2.1-192.0.2.9"})
-	id := r.run(r.image(), "t3.nano", 1)[0]
-	r.observe(id, fsm.InstanceRunning)
+	id := r.run(r.Image(), "t3.nano", 1)[0]
+	r.Observe(id, fsm.InstanceRunning)
 	first := *r.instance(id).PublicIpAddress
 	own, err := r.Client.AllocateAddress(ctx, &sdk.AllocateAddressInput{})
 	if err != nil {
@@ -178,7 +178,7 @@ func TestAnElasticIPReplacesTheAddressOfTheLaunch(t *testing.T) {
 	if _, err := r.Client.TerminateInstances(ctx, &sdk.TerminateInstancesInput{InstanceIds: []string{id}}); err != nil {
 		t.Fatal(err)
 	}
-	r.observe(id, fsm.InstanceTerminated)
+	r.Observe(id, fsm.InstanceTerminated)
 	r.View(func(v *fsm.View) {
 		for public := range fsm.Addresses.Scan(v, "") {
 			if public != *own.PublicIp {
@@ -192,14 +192,14 @@ func TestAnElasticIPReplacesTheAddressOfTheLaunch(t *testing.T) {
 func TestAnAddressMovesToTheNamedInstance(t *testing.T) {
 	r := newRig(t)
 	r.pool(fsm.AddressPool{Range: "192.0.2.1-192.0.2.9"})
-	ids := r.run(r.image(), "t3.nano", 2)
+	ids := r.run(r.Image(), "t3.nano", 2)
 	own, err := r.Client.AllocateAddress(t.Context(), &sdk.AllocateAddressInput{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	old := r.instance(ids[0]).NetworkInterfaces[0].NetworkInterfaceId
 	for _, id := range ids {
-		r.observe(id, fsm.InstanceRunning)
+		r.Observe(id, fsm.InstanceRunning)
 		in := &sdk.AssociateAddressInput{AllocationId: own.AllocationId, InstanceId: &id, NetworkInterfaceId: old}
 		if _, err := r.Client.AssociateAddress(t.Context(), in); err != nil {
 			t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 )
 
@@ -163,21 +164,21 @@ func (s *Service) StartInstances(ctx context.Context, c *principal.Caller, in *s
 			if i.State != fsm.InstanceStopped {
 				return nil, nil
 			}
-			chosen := s.placeAgain(v, i)
-			if with := companyOf(v, i.PlacementGroup, i.Partition, i.ID); len(chosen) == 0 && with.ID != "" {
-				return nil, with.errCapacity(i.Type)
+			chosen := s.cluster().Reschedule(v, i)
+			if with := scheduler.GroupOf(v, i.PlacementGroup, i.Partition, i.ID); len(chosen) == 0 && with.ID != "" {
+				return nil, errGroupCapacity(with, i.Type)
 			}
-			if len(chosen) == 0 && reservedFor(v, i).only {
+			if len(chosen) == 0 && scheduler.ReservationsFor(v, i).Only {
 				return nil, errReservationFull()
 			}
 			if len(chosen) == 0 {
-				full := errCapacityOf(v, interfaceIDs(fsm.InterfacesOf(v, i.ID)), i.Type, i.Zone)
+				full := errCapacityOf(v, scheduler.InterfaceIDs(fsm.InterfacesOf(v, i.ID)), i.Type, i.Zone)
 				return nil, cmp.Or(s.errNotOffered(i.Type, i.Zone), full)
 			}
 			lent, err := s.LendAtStart(v, i.ID, chosen[0].ID)
 			return &fsm.StartInstance{
-				ID: i.ID, Account: i.Account, Rev: i.Rev, Node: chosen[0].ID, Capacity: capacities(chosen), Now: s.Now(), Lent: lent,
-				CapacityReservation: chosen[0].reservation,
+				ID: i.ID, Account: i.Account, Rev: i.Rev, Node: chosen[0].ID, Capacity: scheduler.Capacities(chosen), Now: s.Now(), Lent: lent,
+				CapacityReservation: chosen[0].Reservation,
 			}, err
 		},
 	})

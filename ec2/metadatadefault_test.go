@@ -12,7 +12,7 @@ import (
 
 func TestAnAccountHasMetadataDefaults(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	before := r.run(ami, "t3.nano", 1)[0]
 	set := func(in *sdk.ModifyInstanceMetadataDefaultsInput) {
 		t.Helper()
@@ -64,7 +64,7 @@ func TestAnAccountHasMetadataDefaults(t *testing.T) {
 
 func TestTheSourceCheckIsReset(t *testing.T) {
 	r := newRig(t)
-	id := r.run(r.image(), "t3.nano", 1)[0]
+	id := r.run(r.Image(), "t3.nano", 1)[0]
 	_, err := r.Client.ModifyInstanceAttribute(t.Context(), &sdk.ModifyInstanceAttributeInput{
 		InstanceId: &id, SourceDestCheck: &types.AttributeBooleanValue{Value: aws.Bool(false)},
 	})

@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -112,7 +113,7 @@ func modifiedVolume(x fsm.Volume, in *ec2.ModifyVolumeInput) (fsm.Volume, error)
 	if in.Size != nil && int64(*in.Size) < x.Size {
 		return x, base.Invalid("New size cannot be smaller than existing size")
 	}
-	shape := blockdevice.Shape{Type: orElse(string(in.VolumeType), x.Type), Size: in.Size, IOPS: in.Iops, Throughput: in.Throughput}
+	shape := blockdevice.Shape{Type: cmp.Or(string(in.VolumeType), x.Type), Size: in.Size, IOPS: in.Iops, Throughput: in.Throughput}
 	if shape.Size == nil {
 		shape.Size = aws.Int32(int32(x.Size))
 	}

@@ -36,12 +36,12 @@ func TestAVolumeGrowsWhileItsGuestRuns(t *testing.T) {
 		t.Errorf("%+v", m)
 	}
 	ec2test.WantCode(t, grow(7), "IncorrectModificationState")
-	r.Must(&fsm.SetVolumeResized{ID: fsm.VolumeID(id), Generation: r.record(id).Generation, Size: 6, Now: 5})
+	r.Must(&fsm.SetVolumeResized{ID: fsm.VolumeID(id), Generation: r.VolumeRecord(id).Generation, Size: 6, Now: 5})
 	if m := r.modification(id); m.ModificationState != types.VolumeModificationStateCompleted || *m.Progress != 100 || m.EndTime == nil {
 		t.Errorf("%+v", m)
 	}
 	r.ok(grow(7)) // at once: there is nothing to wait for
-	r.observe(instance, fsm.InstanceStopped)
+	r.Observe(instance, fsm.InstanceStopped)
 	if m := r.modification(id); m.ModificationState != types.VolumeModificationStateCompleted {
 		t.Errorf("the instance has stopped, and its volume is %s", m.ModificationState)
 	}
@@ -75,7 +75,7 @@ func TestAVolumeKeepsWhatAModificationLeavesOut(t *testing.T) {
 			ec2test.WantCode(t, err, c.want)
 			continue
 		}
-		x := r.record(*made.VolumeId)
+		x := r.VolumeRecord(*made.VolumeId)
 		if got := fmt.Sprint(x.Type, " ", x.Size, x.IOPS, x.Throughput); got != c.want {
 			t.Errorf("%+v: %s, want %s", c.in, got, c.want)
 		}

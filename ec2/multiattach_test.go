@@ -21,7 +21,7 @@ type sharedVolume struct {
 func (r *rig) sharedVolume(typ types.VolumeType) sharedVolume {
 	r.T.Helper()
 	out, err := r.Client.CreateVolume(r.T.Context(), &sdk.CreateVolumeInput{
-		AvailabilityZone: &r.nodes[0].Zone, Size: aws.Int32(4), VolumeType: typ, Iops: aws.Int32(100), MultiAttachEnabled: aws.Bool(true),
+		AvailabilityZone: &r.Nodes[0].Zone, Size: aws.Int32(4), VolumeType: typ, Iops: aws.Int32(100), MultiAttachEnabled: aws.Bool(true),
 	})
 	if err != nil || !*out.MultiAttachEnabled {
 		r.T.Fatalf("%+v, %v", out, err)
@@ -78,7 +78,7 @@ func (x sharedVolume) told(filter, value string) (text string) {
 
 func TestAMultiAttachVolumeTellsOfAllItsAttachments(t *testing.T) {
 	r, _ := newLossRig(t)
-	x, a, b := r.sharedVolume("io2"), r.runOn(0, "t3.nano"), r.runOn(1, "t3.nano")
+	x, a, b := r.sharedVolume("io2"), r.RunOn(0, "t3.nano"), r.RunOn(1, "t3.nano")
 	x.ok(x.attach(a, "/dev/sdf"))
 	first := x.seenBy(a)
 	x.ok(x.attach(b, "/dev/sdg"))
@@ -119,8 +119,8 @@ func TestAMultiAttachVolumeHasSixteenInstancesAndBootsNone(t *testing.T) {
 	x := r.sharedVolume("io1")
 	var last string
 	for n := range fsm.MaxAttachments + 1 {
-		last = r.runOn(0, "t3.nano")
-		r.observe(last, fsm.InstanceStopped)
+		last = r.RunOn(0, "t3.nano")
+		r.Observe(last, fsm.InstanceStopped)
 		if n < fsm.MaxAttachments {
 			x.ok(x.attach(last, "/dev/sdf"))
 		}
@@ -135,7 +135,7 @@ func TestAMultiAttachVolumeHasSixteenInstancesAndBootsNone(t *testing.T) {
 func TestTheLastInstanceDecidesWhetherAMultiAttachVolumeIsDeleted(t *testing.T) {
 	for deleter, want := range []string{"available", ""} {
 		r, _ := newLossRig(t)
-		x, instances := r.sharedVolume("io2"), []string{r.runOn(0, "t3.nano"), r.runOn(1, "t3.nano")}
+		x, instances := r.sharedVolume("io2"), []string{r.RunOn(0, "t3.nano"), r.RunOn(1, "t3.nano")}
 		for _, id := range instances {
 			x.ok(x.attach(id, "/dev/sdf"))
 		}
@@ -147,7 +147,7 @@ func TestTheLastInstanceDecidesWhetherAMultiAttachVolumeIsDeleted(t *testing.T) 
 		for _, id := range instances {
 			_, err := r.Client.TerminateInstances(t.Context(), &sdk.TerminateInstancesInput{InstanceIds: []string{id}})
 			x.ok(err)
-			r.observe(id, fsm.InstanceTerminated)
+			r.Observe(id, fsm.InstanceTerminated)
 		}
 		if got := x.told("volume-type", "io2"); got != want {
 			t.Errorf("instance %d deletes it: %q, want %q", deleter, got, want)
@@ -158,7 +158,7 @@ func TestTheLastInstanceDecidesWhetherAMultiAttachVolumeIsDeleted(t *testing.T) 
 func TestWhatMayBeModifiedOfAMultiAttachVolume(t *testing.T) {
 	r, _ := newLossRig(t)
 	ec2test.WantCode(t, r.sharedVolume("io1").modify(sdk.ModifyVolumeInput{Size: aws.Int32(5)}), "InvalidParameterCombination")
-	x, a, b := r.sharedVolume("io2"), r.runOn(0, "t3.nano"), r.runOn(1, "t3.nano")
+	x, a, b := r.sharedVolume("io2"), r.RunOn(0, "t3.nano"), r.RunOn(1, "t3.nano")
 	ec2test.WantCode(t, x.modify(sdk.ModifyVolumeInput{VolumeType: "gp3"}), "InvalidParameterCombination")
 	x.ok(x.modify(sdk.ModifyVolumeInput{MultiAttachEnabled: aws.Bool(false)}))
 	if x.told("multi-attach-enabled", "false") != "available" {
@@ -191,22 +191,22 @@ func TestWhatMayBeModifiedOfAMultiAttachVolume(t *testing.T) {
 func TestAMultiAttachVolumeLeavesALostOwnerWhenItsLeaseHasEnded(t *testing.T) {
 	for _, stopped := range []bool{false, true} { // the owner may have no instance any more
 		r, lost := newLossRig(t)
-		x, a, b := r.sharedVolume("io2"), r.runOn(0, "t3.nano"), r.runOn(1, "t3.nano")
+		x, a, b := r.sharedVolume("io2"), r.RunOn(0, "t3.nano"), r.RunOn(1, "t3.nano")
 		x.ok(x.attach(a, "/dev/sdf"))
 		x.ok(x.attach(b, "/dev/sdf"))
 		ofA, ofB := x.seenBy(a).GuestGeneration(), x.seenBy(b).GuestGeneration()
 		if stopped {
-			r.observe(a, fsm.InstanceStopped)
+			r.Observe(a, fsm.InstanceStopped)
 		}
-		r.kill(0)
-		r.care(lost)
+		r.Kill(0)
+		r.reconcile(lost)
 		r.Pass(fsm.LeaseTime)
-		r.care(lost)
+		r.reconcile(lost)
 		if owner := x.seenBy(b).Owner; owner != "n-node1" {
 			t.Fatalf("it is on %s, while its owner may still answer reads", owner)
 		}
 		r.Pass(fsm.LeaseTime / 8)
-		r.care(lost)
+		r.reconcile(lost)
 		if now := x.seenBy(b); now.Owner != "n-node2" || now.GuestGeneration() != ofB {
 			t.Errorf("for the guest that goes on: %+v", now)
 		}

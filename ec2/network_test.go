@@ -7,12 +7,13 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/ec2/base"
 	"hive/ec2/ec2test"
 )
 
 func TestAnInstanceHasTheAddressThatWasAskedFor(t *testing.T) {
 	r := newRig(t)
-	ctx, ami := t.Context(), r.image()
+	ctx, ami := t.Context(), r.Image()
 	r.run(ami, "t3.nano", 1)
 	subnets, err := r.Client.DescribeSubnets(ctx, &sdk.DescribeSubnetsInput{Filters: []types.Filter{{Name: str("availability-zone"), Values: []string{"us-test-1b"}}}})
 	if err != nil {
@@ -23,7 +24,7 @@ func TestAnInstanceHasTheAddressThatWasAskedFor(t *testing.T) {
 	for range 9 {
 		base = base.Next()
 	}
-	in := launchOf(ami, "t3.nano", 1, 1)
+	in := ec2test.LaunchInput(ami, "t3.nano", 1, 1)
 	in.NetworkInterfaces = []types.InstanceNetworkInterfaceSpecification{{DeviceIndex: new(int32), SubnetId: subnet.SubnetId, PrivateIpAddress: str(base.String())}}
 	out, err := r.Client.RunInstances(ctx, in)
 	if err != nil || *out.Instances[0].PrivateIpAddress != base.String() || *out.Instances[0].SubnetId != *subnet.SubnetId {
@@ -49,7 +50,7 @@ func TestAnInstanceHasTheAddressThatWasAskedFor(t *testing.T) {
 func TestZonesAndRegionsAreTheClusters(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	r.kill(2)
+	r.Kill(2)
 	zones, err := r.Client.DescribeAvailabilityZones(ctx, &sdk.DescribeAvailabilityZonesInput{})
 	if err != nil || len(zones.AvailabilityZones) != 2 {
 		t.Fatalf("%v, %v", zones, err)
@@ -74,7 +75,7 @@ func TestTypesAreOnOfferWhereANodeCanRunThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, x := range all.InstanceTypes {
-		if x.ProcessorInfo.SupportedArchitectures[0] != archX86 {
+		if x.ProcessorInfo.SupportedArchitectures[0] != base.ArchX86 {
 			t.Errorf("%s of %v on nodes that run x86_64 alone", x.InstanceType, x.ProcessorInfo.SupportedArchitectures)
 		}
 	}

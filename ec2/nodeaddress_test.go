@@ -12,27 +12,18 @@ import (
 	"hive/fsm"
 )
 
-// nodeOf returns the node of an instance.
-func (r *rig) nodeOf(id string) (node fsm.NodeID) {
-	r.View(func(v *fsm.View) {
-		i, _ := fsm.Instances.Get(v, fsm.InstanceID(id))
-		node = i.Node
-	})
-	return node
-}
-
 func TestAddressesOfANodesPoolAreForItsInstances(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	for i := range r.nodes {
-		r.nodes[i].Zone = "us-test-1a"
+	for i := range r.Nodes {
+		r.Nodes[i].Zone = "us-test-1a"
 	}
-	ami := r.image()
+	ami := r.Image()
 	here := r.run(ami, "t3.nano", 1)[0]
-	r.observe(here, fsm.InstanceRunning)
-	own := r.nodeOf(here)
+	r.Observe(here, fsm.InstanceRunning)
+	own := r.NodeOf(here)
 	var away fsm.NodeID
-	for _, n := range r.nodes {
+	for _, n := range r.Nodes {
 		if n.ID != own {
 			away = n.ID
 		}
@@ -61,7 +52,7 @@ func TestAddressesOfANodesPoolAreForItsInstances(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.startAgain(here)
-	if got := r.nodeOf(here); got != away {
+	if got := r.NodeOf(here); got != away {
 		t.Errorf("it started on %s, but its address is for %s", got, away)
 	}
 	if got := aws.ToString(r.instance(here).PublicIpAddress); got != "192.0.2.1" {
@@ -70,9 +61,9 @@ func TestAddressesOfANodesPoolAreForItsInstances(t *testing.T) {
 
 	for range 6 { // spread over the nodes, of which one has addresses to lend
 		id := r.run(ami, "t3.nano", 1)[0]
-		r.observe(id, fsm.InstanceRunning)
-		if has := r.instance(id).PublicIpAddress != nil; has && r.nodeOf(id) != away {
-			t.Errorf("an instance on %s has an address for %s", r.nodeOf(id), away)
+		r.Observe(id, fsm.InstanceRunning)
+		if has := r.instance(id).PublicIpAddress != nil; has && r.NodeOf(id) != away {
+			t.Errorf("an instance on %s has an address for %s", r.NodeOf(id), away)
 		}
 	}
 
@@ -81,9 +72,9 @@ func TestAddressesOfANodesPoolAreForItsInstances(t *testing.T) {
 		t.Error("the instance has an address that its node does not answer for")
 	}
 	r.stop(here)
-	for i := range r.nodes {
-		if r.nodes[i].ID == away {
-			r.kill(i)
+	for i := range r.Nodes {
+		if r.Nodes[i].ID == away {
+			r.Kill(i)
 		}
 	}
 	_, err = r.Client.StartInstances(ctx, &sdk.StartInstancesInput{InstanceIds: []string{here}})
@@ -99,20 +90,20 @@ func TestAddressesOfANodesPoolAreForItsInstances(t *testing.T) {
 func TestAnInterfaceTakesItsAddressToTheNodeOfThePool(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	for i := range r.nodes {
-		r.nodes[i].Zone = "us-test-1a"
+	for i := range r.Nodes {
+		r.Nodes[i].Zone = "us-test-1a"
 	}
-	ami := r.image()
+	ami := r.Image()
 	first := r.run(ami, "t3.nano", 1)[0]
-	r.observe(first, fsm.InstanceRunning)
+	r.Observe(first, fsm.InstanceRunning)
 	subnet := r.instance(first).SubnetId
 	made, err := r.Client.CreateNetworkInterface(ctx, &sdk.CreateNetworkInterfaceInput{SubnetId: subnet})
 	if err != nil {
 		t.Fatal(err)
 	}
 	nic := made.NetworkInterface.NetworkInterfaceId
-	for _, node := range r.nodes[1:] { // the first of the other nodes that the launch would choose, and then another one
-		if node.ID == r.nodeOf(first) {
+	for _, node := range r.Nodes[1:] { // the first of the other nodes that the launch would choose, and then another one
+		if node.ID == r.NodeOf(first) {
 			continue
 		}
 		r.pool(fsm.AddressPool{Range: "192.0.2.1-192.0.2.1", Node: node.ID})
@@ -125,13 +116,13 @@ func TestAnInterfaceTakesItsAddressToTheNodeOfThePool(t *testing.T) {
 		}
 		_, err = r.Client.AttachNetworkInterface(ctx, &sdk.AttachNetworkInterfaceInput{NetworkInterfaceId: nic, InstanceId: &first, DeviceIndex: aws.Int32(1)})
 		ec2test.WantCode(t, err, "InvalidParameterValue")
-		launch := launchOf(ami, "t3.nano", 1, 1)
+		launch := ec2test.LaunchInput(ami, "t3.nano", 1, 1)
 		launch.NetworkInterfaces = []types.InstanceNetworkInterfaceSpecification{{DeviceIndex: aws.Int32(0), NetworkInterfaceId: nic}}
 		started, err := r.Client.RunInstances(ctx, launch)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := r.nodeOf(*started.Instances[0].InstanceId); got != node.ID {
+		if got := r.NodeOf(*started.Instances[0].InstanceId); got != node.ID {
 			t.Errorf("it runs on %s, but its address is for %s", got, node.ID)
 		}
 		return

@@ -192,7 +192,7 @@ func (s *Service) ModifyInstancePlacement(ctx context.Context, c *principal.Call
 			return err
 		}
 		i, _ := fsm.Instances.Read(d, own[0].ID)
-		asked := groupAsked{aws.ToString(in.GroupId), aws.ToString(in.GroupName), in.PartitionNumber}
+		asked := groupRef{aws.ToString(in.GroupId), aws.ToString(in.GroupName), in.PartitionNumber}
 		if stays {
 			asked.id = string(i.PlacementGroup)
 		}
@@ -209,8 +209,8 @@ func (s *Service) ModifyInstancePlacement(ctx context.Context, c *principal.Call
 }
 
 // moveIntoGroup gives an instance another placement group, or none, for its next start.
-func moveIntoGroup(d *fsm.Draft, i fsm.Instance, asked groupAsked) error {
-	with, err := asked.company(d.View(), i.Account, i.ID)
+func moveIntoGroup(d *fsm.Draft, i fsm.Instance, asked groupRef) error {
+	with, err := asked.resolve(d.View(), i.Account, i.ID)
 	if err != nil {
 		return err
 	}
@@ -224,7 +224,7 @@ func moveIntoGroup(d *fsm.Draft, i fsm.Instance, asked groupAsked) error {
 			return err
 		}
 	}
-	i.PlacementGroup, i.Partition = with.ID, with.partitions()[0]
+	i.PlacementGroup, i.Partition = with.ID, with.PartitionOrder()[0]
 	fsm.Instances.Save(d, i.ID, i)
 	return nil
 }

@@ -13,43 +13,9 @@ import (
 	"hive/fsm"
 )
 
-func TestAPlacementGroupDecidesOnNodes(t *testing.T) {
-	nodes := []NodeInfo{host("n-1", "a", 8, 4096), host("n-2", "a", 8, 8192), host("n-3", "a", 8, 6144)}
-	group := func(strategy string, on map[fsm.NodeID]mates) company {
-		return company{PlacementGroup: fsm.PlacementGroup{ID: "pg-1", Strategy: strategy, Partitions: 3}, on: on}
-	}
-	second := group(fsm.PlacePartition, map[fsm.NodeID]mates{"n-2": {partition: 1, count: 1}})
-	second.partition = 2
-	for _, x := range []struct {
-		name string
-		with company
-		n    int
-		want string // node and partition of each
-	}{
-		{"no group", company{}, 4, "n-2/0 n-3/0 n-2/0 n-1/0"},
-		{"spread: a node for each", group(fsm.PlaceSpread, nil), 4, "n-2/0 n-3/0 n-1/0"},
-		{"spread: not where one is", group(fsm.PlaceSpread, map[fsm.NodeID]mates{"n-2": {count: 1}}), 4, "n-3/0 n-1/0"},
-		{"cluster: the largest node alone", group(fsm.PlaceCluster, nil), 4, "n-2/0 n-2/0 n-2/0 n-2/0"},
-		{"cluster: where one is already", group(fsm.PlaceCluster, map[fsm.NodeID]mates{"n-1": {count: 1}}), 3, "n-1/0 n-1/0 n-2/0"},
-		{"partitions take turns", group(fsm.PlacePartition, nil), 5, "n-2/1 n-3/2 n-1/3 n-2/1 n-3/2"},
-		{"a partition fills its nodes before it takes another", second, 4, "n-3/2 n-3/2 n-3/2 n-1/2"},
-	} {
-		if x.with.ID != "" && x.with.on == nil {
-			x.with.on = map[fsm.NodeID]mates{}
-		}
-		var got []string
-		for _, s := range place(nodes, func(fsm.NodeID) fsm.NodeUse { return fsm.NodeUse{} }, demand{vcpus: 1, memory: 2048, arch: archX86, zones: []string{"a"}, with: x.with}, x.n) {
-			got = append(got, string(s.ID)+"/"+string(rune('0'+s.partition)))
-		}
-		if strings.Join(got, " ") != x.want {
-			t.Errorf("%s: %v, want %s", x.name, got, x.want)
-		}
-	}
-}
-
 // grouped launches up to n instances into a placement group.
 func (r *rig) grouped(name string, partition *int32, n int32) (ids []string, err error) {
-	in := launchOf(r.ami, "t3.nano", 1, n)
+	in := ec2test.LaunchInput(r.AMI, "t3.nano", 1, n)
 	in.Placement = &types.Placement{GroupName: &name, PartitionNumber: partition}
 	out, err := r.Client.RunInstances(r.T.Context(), in)
 	if err != nil {
@@ -57,7 +23,7 @@ func (r *rig) grouped(name string, partition *int32, n int32) (ids []string, err
 	}
 	for _, i := range out.Instances {
 		ids = append(ids, *i.InstanceId)
-		r.observe(*i.InstanceId, fsm.InstanceRunning)
+		r.Observe(*i.InstanceId, fsm.InstanceRunning)
 	}
 	return ids, nil
 }
@@ -77,7 +43,7 @@ func TestInstancesOfASpreadGroupNeverShareANode(t *testing.T) {
 		t.Fatalf("%v, %v", ids, err)
 	}
 	more, err := r.grouped("apart", nil, 1)
-	if err != nil || r.nodeOf(more[0]) != "n-node3" {
+	if err != nil || r.NodeOf(more[0]) != "n-node3" {
 		t.Fatalf("the third is on %v: %v", more, err)
 	}
 	_, err = r.grouped("apart", nil, 1)
@@ -85,12 +51,14 @@ func TestInstancesOfASpreadGroupNeverShareANode(t *testing.T) {
 
 	// A lost node's instance has nowhere to go, and the reason names the group.
 	r.service.cfg.OtherZones = func() bool { return true }
-	at := slices.IndexFunc(ids, func(id string) bool { return r.nodeOf(id) == "n-node1" })
-	r.kill(0)
-	r.care(lost)
+	lost = r.service.newFailover() // it copies the configuration
+	r.reconcile(lost)
+	at := slices.IndexFunc(ids, func(id string) bool { return r.NodeOf(id) == "n-node1" })
+	r.Kill(0)
+	r.reconcile(lost)
 	r.Pass(fsm.LeaseTime * 2)
-	if r.care(lost); r.nodeOf(ids[at]) != "n-node1" {
-		t.Errorf("it has joined another one on %s", r.nodeOf(ids[at]))
+	if r.reconcile(lost); r.NodeOf(ids[at]) != "n-node1" {
+		t.Errorf("it has joined another one on %s", r.NodeOf(ids[at]))
 	}
 	fits, err := r.service.Why(t.Context(), fsm.InstanceID(ids[at]))
 	if want := "has " + ids[1-at] + ", from which the placement group apart keeps the instance apart"; err != nil || fits.Nodes[1].No != want {
@@ -103,11 +71,11 @@ func TestInstancesOfASpreadGroupNeverShareANode(t *testing.T) {
 	if _, err := r.Client.TerminateInstances(t.Context(), &sdk.TerminateInstancesInput{InstanceIds: []string{ids[1-at]}}); err != nil {
 		t.Fatal(err)
 	}
-	r.observe(ids[1-at], fsm.InstanceTerminated)
-	if r.care(lost); r.nodeOf(ids[at]) != "n-node2" {
-		t.Errorf("it is still on %s", r.nodeOf(ids[at]))
+	r.Observe(ids[1-at], fsm.InstanceTerminated)
+	if r.reconcile(lost); r.NodeOf(ids[at]) != "n-node2" {
+		t.Errorf("it is still on %s", r.NodeOf(ids[at]))
 	}
-	r.promises("in the end")
+	r.CheckAllocations("in the end")
 }
 
 func TestTheStateRefusesWhatAPlacementGroupForbids(t *testing.T) {
@@ -142,8 +110,8 @@ func TestPartitionsDoNotShareNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, b := describe(t, r, first[0])[0], describe(t, r, second[0])[0]
-	if *a.Placement.PartitionNumber != 2 || *a.Placement.GroupName != "parts" || *b.Placement.PartitionNumber != 1 || r.nodeOf(first[0]) == r.nodeOf(second[0]) {
-		t.Errorf("%+v on %s and %+v on %s", a.Placement, r.nodeOf(first[0]), b.Placement, r.nodeOf(second[0]))
+	if *a.Placement.PartitionNumber != 2 || *a.Placement.GroupName != "parts" || *b.Placement.PartitionNumber != 1 || r.NodeOf(first[0]) == r.NodeOf(second[0]) {
+		t.Errorf("%+v on %s and %+v on %s", a.Placement, r.NodeOf(first[0]), b.Placement, r.NodeOf(second[0]))
 	}
 	found, err := r.Client.DescribeInstances(t.Context(), &sdk.DescribeInstancesInput{Filters: []types.Filter{
 		{Name: str("placement-group-name"), Values: []string{"parts"}}, {Name: str("placement-partition-number"), Values: []string{"2"}},
@@ -163,12 +131,12 @@ func TestAClusterStaysInItsZone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, id := range ids {
-		if r.nodeOf(id) != r.nodeOf(ids[0]) {
-			t.Errorf("%s is on %s, the first on %s", id, r.nodeOf(id), r.nodeOf(ids[0]))
+		if r.NodeOf(id) != r.NodeOf(ids[0]) {
+			t.Errorf("%s is on %s, the first on %s", id, r.NodeOf(id), r.NodeOf(ids[0]))
 		}
 	}
-	in := launchOf(r.ami, "t3.nano", 1, 1)
-	in.Placement = &types.Placement{GroupName: str("near"), AvailabilityZone: &r.nodes[2].Zone}
+	in := ec2test.LaunchInput(r.AMI, "t3.nano", 1, 1)
+	in.Placement = &types.Placement{GroupName: str("near"), AvailabilityZone: &r.Nodes[2].Zone}
 	_, err = r.Client.RunInstances(t.Context(), in)
 	ec2test.WantCode(t, err, "InvalidPlacementGroup.InUse")
 }
@@ -177,7 +145,7 @@ func TestAStoppedInstanceChangesItsPlacementGroup(t *testing.T) {
 	r, _ := newLossRig(t)
 	r.placementGroup("apart", fsm.PlaceSpread)
 	r.placementGroup("parts", fsm.PlacePartition)
-	id := r.runOn(0, "t3.nano")
+	id := r.RunOn(0, "t3.nano")
 	modify := func(in sdk.ModifyInstancePlacementInput) error {
 		in.InstanceId = &id
 		_, err := r.Client.ModifyInstancePlacement(t.Context(), &in)
@@ -187,7 +155,7 @@ func TestAStoppedInstanceChangesItsPlacementGroup(t *testing.T) {
 	if _, err := r.Client.StopInstances(t.Context(), &sdk.StopInstancesInput{InstanceIds: []string{id}}); err != nil {
 		t.Fatal(err)
 	}
-	r.observe(id, fsm.InstanceStopped)
+	r.Observe(id, fsm.InstanceStopped)
 	other, err := r.grouped("apart", nil, 1) // where most memory is free: on the instance's old node or beside it
 	if err != nil {
 		t.Fatal(err)
@@ -195,13 +163,13 @@ func TestAStoppedInstanceChangesItsPlacementGroup(t *testing.T) {
 	if err := modify(sdk.ModifyInstancePlacementInput{GroupName: str("apart")}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Client.StartInstances(t.Context(), &sdk.StartInstancesInput{InstanceIds: []string{id}}); err != nil || r.nodeOf(id) == r.nodeOf(other[0]) {
+	if _, err := r.Client.StartInstances(t.Context(), &sdk.StartInstancesInput{InstanceIds: []string{id}}); err != nil || r.NodeOf(id) == r.NodeOf(other[0]) {
 		t.Errorf("it starts beside the other one, %v", err)
 	}
 	_, err = r.Client.DeletePlacementGroup(t.Context(), &sdk.DeletePlacementGroupInput{GroupName: str("apart")})
 	ec2test.WantCode(t, err, "InvalidPlacementGroup.InUse")
 	if _, err := r.Client.StopInstances(t.Context(), &sdk.StopInstancesInput{InstanceIds: []string{id}}); err == nil {
-		r.observe(id, fsm.InstanceStopped)
+		r.Observe(id, fsm.InstanceStopped)
 	}
 	if err := modify(sdk.ModifyInstancePlacementInput{GroupName: str("parts"), PartitionNumber: aws.Int32(2)}); err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"hive/ec2/blockdevice"
 	"hive/ec2/launchtemplate"
 	"hive/ec2/network"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 )
 
@@ -73,12 +74,12 @@ func (s *Service) plan(v *fsm.View, l *launch) (*fsm.LaunchInstances, error) {
 	if err := l.capacity.exists(v, base.Account(l.caller)); err != nil {
 		return nil, err
 	}
-	with, err := l.group.company(v, base.Account(l.caller), "")
+	with, err := l.group.resolve(v, base.Account(l.caller), "")
 	if err != nil {
 		return nil, err
 	}
-	want := demandOf(v, l.machine(image))
-	want.with = with
+	want := scheduler.RequestFor(v, l.machine(image))
+	want.Group = with
 	chosen, err := s.nodesFor(v, l, where, want)
 	if err != nil {
 		return nil, err
@@ -92,7 +93,7 @@ func (s *Service) plan(v *fsm.View, l *launch) (*fsm.LaunchInstances, error) {
 			where.subnets[chosen[len(addresses)].Zone].ID)
 	}
 	return s.assemble(v, l, assembly{
-		image: image, key: key, profile: profile.ID, site: where, group: with.ID, volumes: volumes, nodes: chosen[:len(addresses)], addresses: addresses, metadata: metadata, keepers: keepersOf(s.cfg.Nodes()),
+		image: image, key: key, profile: profile.ID, site: where, group: with.ID, volumes: volumes, nodes: chosen[:len(addresses)], addresses: addresses, metadata: metadata, replicaHosts: scheduler.ReplicaHosts(s.cfg.Nodes()),
 		standard: s.standardAtLaunch(settings, l),
 	})
 }
@@ -103,32 +104,32 @@ func (l *launch) machine(image fsm.Image) fsm.Instance {
 }
 
 // nodesFor chooses the nodes of a launch.
-func (s *Service) nodesFor(v *fsm.View, l *launch, where site, want demand) ([]spot, error) {
-	with := want.with
+func (s *Service) nodesFor(v *fsm.View, l *launch, where site, want scheduler.Request) ([]scheduler.Placement, error) {
+	with := want.Group
 	zones, err := confineCluster(v, with.PlacementGroup, "", where.zones())
 	if err != nil {
 		return nil, err
 	}
 	used := func(id fsm.NodeID) fsm.NodeUse { return fsm.UseOf(v, id) }
-	want.zones, want.reserved = zones, reservedFor(v, fsm.Instance{
+	want.Zones, want.Reservations = zones, scheduler.ReservationsFor(v, fsm.Instance{
 		Account: base.Account(l.caller), Type: l.typ.Name, VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, CapacityPreference: l.capacity.preference, CapacityTarget: l.capacity.target,
 	})
-	nodes := s.membersFor(v, l.existing())
-	chosen := placeTogether(nodes, used, want, l.max)
+	nodes := s.cluster().MembersFor(v, l.existing())
+	chosen := scheduler.PlaceInOneZone(nodes, used, want, l.max)
 	if len(chosen) < l.min && with.Strategy != fsm.PlaceCluster { // no zone is large enough: rather in several than not at all
-		chosen = place(nodes, used, want, l.max)
+		chosen = scheduler.Place(nodes, used, want, l.max)
 	}
-	if len(chosen) < l.min && want.reserved.only {
+	if len(chosen) < l.min && want.Reservations.Only {
 		return nil, errReservationFull()
 	}
 	if len(chosen) < l.min {
-		return nil, s.whyNot(v, l, want)
+		return nil, s.placementError(v, l, want)
 	}
 	return chosen, nil
 }
 
-// whyNot is why a launch does not fit: no node ever runs its kind of guest, or those that do are full.
-func (s *Service) whyNot(v *fsm.View, l *launch, want demand) error {
+// placementError is why a launch does not fit: no node ever runs its kind of guest, or those that do are full.
+func (s *Service) placementError(v *fsm.View, l *launch, want scheduler.Request) error {
 	if !slices.ContainsFunc(s.runnable(), func(t instanceType) bool { return t.Arch == l.typ.Arch }) {
 		return base.Bad("Unsupported", "The requested configuration is currently not supported. Please check the documentation for supported configurations. The instance type %s is of the architecture %s, whose guests no node runs.",
 			l.typ.Name, l.typ.Arch)
@@ -136,24 +137,18 @@ func (s *Service) whyNot(v *fsm.View, l *launch, want demand) error {
 	if err := s.errLacking(want); err != nil {
 		return err
 	}
-	if err := s.errNotOffered(l.typ.Name, want.zones...); err != nil {
+	if err := s.errNotOffered(l.typ.Name, want.Zones...); err != nil {
 		return err
 	}
-	if want.with.ID != "" {
-		return want.with.errCapacity(l.typ.Name)
+	if want.Group.ID != "" {
+		return errGroupCapacity(want.Group, l.typ.Name)
 	}
 	return errCapacityOf(v, l.existing(), l.typ.Name, l.zone)
 }
 
-// members are the nodes of gossip that are members of the cluster and not absent.
-func (s *Service) members(v *fsm.View) []NodeInfo {
-	present := fsm.PresentMembers(v)
-	return slices.DeleteFunc(slices.Clone(s.cfg.Nodes()), func(n NodeInfo) bool { return !present[n.ID] })
-}
-
 // imageToRun is the image of a launch, whose type it fixes.
 func imageToRun(v *fsm.View, l *launch) (fsm.Image, error) {
-	image, err := visibleImage(v, base.Account(l.caller), fsm.ImageID(l.image))
+	image, err := base.VisibleImage(v, base.Account(l.caller), fsm.ImageID(l.image))
 	if err != nil {
 		return image, err
 	}
@@ -285,7 +280,7 @@ func groupNamed(v *fsm.View, vpc fsm.VPCID, name string) (fsm.SecurityGroupID, b
 }
 
 // addresses are addresses for the chosen nodes' instances, one each; fewer where a subnet is full.
-func (s *Service) addresses(v *fsm.View, l *launch, where site, chosen []spot) ([]string, error) {
+func (s *Service) addresses(v *fsm.View, l *launch, where site, chosen []scheduler.Placement) ([]string, error) {
 	if where.nic != nil {
 		return []string{where.nic.Address}, nil
 	}
@@ -337,19 +332,19 @@ func fixedAddress(v *fsm.View, l *launch, subnet fsm.Subnet) ([]string, error) {
 
 // assembly is all that a launch's records are made of.
 type assembly struct {
-	image       fsm.Image
-	key         fsm.KeyPair
-	profile     fsm.EntityID
-	site        site
-	volumes     []blockdevice.Volume // of each instance
-	group       fsm.PlacementGroupID
-	nodes       []spot   // one for each instance
-	addresses   []string // likewise
-	keepers     []keeper
-	reservation string
-	metadata    fsm.MetadataOptions
-	standard    bool  // their CPU credits
-	nameA       *bool // the default of fsm.Instance.NameA
+	image        fsm.Image
+	key          fsm.KeyPair
+	profile      fsm.EntityID
+	site         site
+	volumes      []blockdevice.Volume // of each instance
+	group        fsm.PlacementGroupID
+	nodes        []scheduler.Placement // one for each instance
+	addresses    []string              // likewise
+	replicaHosts []scheduler.ReplicaHost
+	reservation  string
+	metadata     fsm.MetadataOptions
+	standard     bool  // their CPU credits
+	nameA        *bool // the default of fsm.Instance.NameA
 }
 
 func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInstances, error) {
@@ -360,7 +355,7 @@ func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInsta
 	if s.cfg.InstanceIDNames == nil || !s.cfg.InstanceIDNames(v) {
 		a.nameA = new(false)
 	}
-	cmd := &fsm.LaunchInstances{Capacity: capacities(a.nodes)}
+	cmd := &fsm.LaunchInstances{Capacity: scheduler.Capacities(a.nodes)}
 	if l.once != nil {
 		token := *l.once
 		cmd.Once = &token
@@ -417,7 +412,7 @@ func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n
 		OnShutdown: l.onShutdown, Launched: now, Created: now, Changed: now, Protected: l.protected, Unstopped: l.unstopped, Detailed: l.detailed, StaysDown: l.staysDown, Standard: a.standard,
 		NameA: cmp.Or(l.names.EnableResourceNameDnsARecord, subnet.NameA, a.nameA), NameAAAA: cmp.Or(l.names.EnableResourceNameDnsAAAARecord, subnet.NameAAAA),
 		NamedByID:      cmp.Or(l.names.HostnameType, network.HostnameType(subnet.NamedByID)) == types.HostnameTypeResourceName,
-		PlacementGroup: a.group, Partition: node.partition, CapacityReservation: node.reservation, CapacityPreference: l.capacity.preference, CapacityTarget: l.capacity.target,
+		PlacementGroup: a.group, Partition: node.Partition, CapacityReservation: node.Reservation, CapacityPreference: l.capacity.preference, CapacityTarget: l.capacity.target,
 	}
 	if l.once != nil {
 		i.Token = l.once.Token
@@ -439,7 +434,7 @@ func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n
 	}
 	tagged(cmd, l, types.ResourceTypeInstance, id)
 	for _, d := range a.volumes {
-		x, err := s.newVolumeOf(i, d, a.keepers)
+		x, err := s.newVolumeOf(i, d, a.replicaHosts)
 		if err != nil {
 			return err
 		}
@@ -467,7 +462,7 @@ func (s *Service) interfaceFor(a assembly, i fsm.InstanceID, now int64) (n fsm.I
 }
 
 // newVolumeOf returns one of a new instance's volumes.
-func (s *Service) newVolumeOf(i fsm.Instance, d blockdevice.Volume, keepers []keeper) (fsm.Volume, error) {
+func (s *Service) newVolumeOf(i fsm.Instance, d blockdevice.Volume, replicaHosts []scheduler.ReplicaHost) (fsm.Volume, error) {
 	x, err := s.newVolume(i.Account, i.Zone, nil)
 	if err != nil {
 		return x, err
@@ -478,7 +473,7 @@ func (s *Service) newVolumeOf(i fsm.Instance, d blockdevice.Volume, keepers []ke
 		Instance: i.ID, Device: d.Device, State: fsm.Attaching, Time: i.Created, DeleteOnTermination: d.DeleteOnTermination,
 	}
 	d.Fill(&x)
-	return x, s.placeVolume(keepers, &x, i.Node)
+	return x, s.placeVolume(replicaHosts, &x, i.Node)
 }
 
 // tagged gives a new resource the tags that the request has for its type.

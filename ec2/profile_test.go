@@ -13,7 +13,7 @@ import (
 
 func TestAnInstanceHasTheProfileThatItWasGiven(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	for _, p := range []fsm.InstanceProfile{
 		{Account: ec2test.AliceID, ID: "AIPAALICE1", Name: "web", Path: "/app/", Created: 1}, {Account: ec2test.AliceID, ID: "AIPAALICE2", Name: "batch", Path: "/", Created: 1},
 		{Account: ec2test.BobID, ID: "AIPABOB1", Name: "bobs", Path: "/", Created: 1},
@@ -21,7 +21,7 @@ func TestAnInstanceHasTheProfileThatItWasGiven(t *testing.T) {
 		r.Must(&fsm.CreateInstanceProfile{Profile: p})
 	}
 	web := "arn:aws:iam::" + string(ec2test.AliceID) + ":instance-profile/app/web"
-	in := launchOf(ami, "t3.micro", 1, 1)
+	in := ec2test.LaunchInput(ami, "t3.micro", 1, 1)
 	in.IamInstanceProfile = &types.IamInstanceProfileSpecification{Arn: &web}
 	made, err := r.Client.RunInstances(t.Context(), in)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 
 func TestWhatAQuotaDoesNotAllowIsRefusedInEC2sWords(t *testing.T) {
 	r := newRig(t)
-	ami := r.image()
+	ami := r.Image()
 	limit := func(name string, n int64) { r.Must(&fsm.SetQuota{Account: ec2test.AliceID, Name: name, Limit: n}) }
 	launch := func(n int32) error {
 		_, err := r.Client.RunInstances(t.Context(), &sdk.RunInstancesInput{

@@ -26,7 +26,7 @@ func (s *Service) recycleTime(v *fsm.View, c *principal.Caller, id string) int64
 
 // expireRecycled deletes the resources whose retention has ended.
 func (s *Service) expireRecycled(ctx context.Context) error {
-	return s.settle(ctx, func(v *fsm.View) []fsm.Command {
+	return s.ProposeAll(ctx, func(v *fsm.View) []fsm.Command {
 		cmd := &fsm.ExpireRecycled{Now: s.cfg.ExpiryClock().UnixMilli()}
 		for id := range fsm.RecycledUntil(v, cmd.Now) {
 			if cmd.IDs = append(cmd.IDs, id); len(cmd.IDs) == pruneMost {

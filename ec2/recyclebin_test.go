@@ -61,8 +61,8 @@ func TestRetainedResourcesAreHiddenAndComeBackAsTheyWere(t *testing.T) {
 	r := newStorageRig(t)
 	instance := r.instance(fsm.InstanceStopped)
 	r.retainAll()
-	volume, snapshot := r.volume(1), r.blocks(map[int64]byte{0: 7})
-	registered, err := r.Client.RegisterImage(r.ctx, registration(snapshot, "kept"))
+	volume, snapshot := r.volume(1), r.BuildSnapshot(map[int64]byte{0: 7})
+	registered, err := r.Client.RegisterImage(r.ctx, ec2test.RegisterInput(snapshot, "kept"))
 	r.ok(err)
 	image, tags := *registered.ImageId, []types.Tag{{Key: str("team"), Value: str("a")}}
 	permission := types.SnapshotAttributeNameCreateVolumePermission
@@ -73,7 +73,7 @@ func TestRetainedResourcesAreHiddenAndComeBackAsTheyWere(t *testing.T) {
 	listings := []any{&sdk.DescribeVolumesInput{}, &sdk.DescribeSnapshotsInput{}, &sdk.DescribeImagesInput{}, &sdk.DescribeTagsInput{}, &sdk.DescribeVolumeStatusInput{}}
 	before := r.all(listings...)
 	bobReads := func() error {
-		_, err := r.bobs.ListSnapshotBlocks(r.ctx, &ebssdk.ListSnapshotBlocksInput{SnapshotId: &snapshot})
+		_, err := r.BobEBS.ListSnapshotBlocks(r.ctx, &ebssdk.ListSnapshotBlocksInput{SnapshotId: &snapshot})
 		return err
 	}
 	r.ok(bobReads())
@@ -90,10 +90,10 @@ func TestRetainedResourcesAreHiddenAndComeBackAsTheyWere(t *testing.T) {
 			&sdk.ModifyVolumeInput{VolumeId: &volume, Size: aws.Int32(2)}, &sdk.DeleteVolumeInput{VolumeId: &volume}, &sdk.CreateTagsInput{Resources: []string{volume}, Tags: tags},
 		},
 		"InvalidSnapshot.NotFound": {
-			&sdk.CreateVolumeInput{AvailabilityZone: str(storageZone), SnapshotId: &snapshot}, registration(snapshot, "another"), &sdk.DeleteSnapshotInput{SnapshotId: &snapshot},
+			&sdk.CreateVolumeInput{AvailabilityZone: str(storageZone), SnapshotId: &snapshot}, ec2test.RegisterInput(snapshot, "another"), &sdk.DeleteSnapshotInput{SnapshotId: &snapshot},
 			&sdk.CopySnapshotInput{SourceSnapshotId: &snapshot, SourceRegion: str(ec2test.Region)}, &sdk.DescribeSnapshotAttributeInput{SnapshotId: &snapshot, Attribute: permission},
 		},
-		"InvalidAMIID.NotFound": {launchOf(image, "t3.nano", 1, 1), &sdk.DeregisterImageInput{ImageId: &image}},
+		"InvalidAMIID.NotFound": {ec2test.LaunchInput(image, "t3.nano", 1, 1), &sdk.DeregisterImageInput{ImageId: &image}},
 		"IncorrectState":        {&sdk.RestoreImageFromRecycleBinInput{ImageId: &image}}, // before its snapshot
 	} {
 		for _, in := range inputs {
@@ -101,12 +101,12 @@ func TestRetainedResourcesAreHiddenAndComeBackAsTheyWere(t *testing.T) {
 			ec2test.WantCode(t, err, code)
 		}
 	}
-	_, err = r.ebs.ListSnapshotBlocks(r.ctx, &ebssdk.ListSnapshotBlocksInput{SnapshotId: &snapshot})
+	_, err = r.EBS.ListSnapshotBlocks(r.ctx, &ebssdk.ListSnapshotBlocksInput{SnapshotId: &snapshot})
 	ec2test.WantCode(t, err, "ResourceNotFoundException")
 	ec2test.WantCode(t, bobReads(), "ResourceNotFoundException")
 
 	r.all(&sdk.RestoreVolumeFromRecycleBinInput{VolumeId: &volume}, &sdk.RestoreSnapshotFromRecycleBinInput{SnapshotId: &snapshot})
-	namesake, err := r.Client.RegisterImage(r.ctx, registration(snapshot, "kept"))
+	namesake, err := r.Client.RegisterImage(r.ctx, ec2test.RegisterInput(snapshot, "kept"))
 	r.ok(err)
 	_, err = r.try(&sdk.RestoreImageFromRecycleBinInput{ImageId: &image})
 	ec2test.WantCode(t, err, "InvalidAMIName.Duplicate")
@@ -148,7 +148,7 @@ func TestVolumesOfTerminatedInstancesAreRetainedUntilTheirTime(t *testing.T) {
 	running, stopped := r.instance(fsm.InstanceRunning), r.instance(fsm.InstanceStopped)
 	r.all(&sdk.TerminateInstancesInput{InstanceIds: []string{running, stopped}})
 	r.Pass(time.Hour)
-	r.observe(running, fsm.InstanceTerminated)
+	r.Observe(running, fsm.InstanceTerminated)
 	out, err := r.Client.ListVolumesInRecycleBin(r.ctx, &sdk.ListVolumesInRecycleBinInput{})
 	if r.ok(err); len(out.Volumes) != 2 {
 		t.Fatalf("in the bin: %s", answer(out))
@@ -160,16 +160,16 @@ func TestVolumesOfTerminatedInstancesAreRetainedUntilTheirTime(t *testing.T) {
 	_, err = r.try(&sdk.RestoreVolumeFromRecycleBinInput{VolumeId: &first}) // before the controller has looked
 	ec2test.WantCode(t, err, "InvalidVolume.NotFound")
 	r.service.cfg.ExpiryClock = func() time.Time { return r.Now().Add(-time.Hour) }
-	if r.ok(r.service.expireRecycled(r.ctx)); r.record(first).ID == "" {
+	if r.ok(r.service.expireRecycled(r.ctx)); r.VolumeRecord(first).ID == "" {
 		t.Errorf("%s was deleted while the time was in doubt", first)
 	}
 	r.service.cfg.ExpiryClock = r.Now
 	r.ok(r.service.expireRecycled(r.ctx))
-	if r.record(first).ID != "" {
+	if r.VolumeRecord(first).ID != "" {
 		t.Errorf("%s is there after its retention", first)
 	}
 	r.all(&sdk.RestoreVolumeFromRecycleBinInput{VolumeId: &second})
-	if x := r.record(second); x.Account != ec2test.AliceID || x.State() != "available" {
+	if x := r.VolumeRecord(second); x.Account != ec2test.AliceID || x.State() != "available" {
 		t.Errorf("restored: %+v", x)
 	}
 }

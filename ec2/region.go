@@ -12,6 +12,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/ec2/base"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 )
 
@@ -76,7 +77,7 @@ func (s *Service) zoneRows(v *fsm.View) []zoneRow {
 	var out []zoneRow
 	for _, zone := range fsm.Zones(v) {
 		row := zoneRow{zone, fsm.ZoneID(s.Region, zone), types.AvailabilityZoneStateUnavailable}
-		if slices.ContainsFunc(nodes, func(n NodeInfo) bool { return n.Zone == zone && n.Alive }) {
+		if slices.ContainsFunc(nodes, func(n scheduler.Node) bool { return n.Zone == zone && n.Alive }) {
 			row.state = types.AvailabilityZoneStateAvailable
 		}
 		out = append(out, row)

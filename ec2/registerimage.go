@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -17,15 +18,6 @@ import (
 	"hive/ec2/base"
 	"hive/fsm"
 )
-
-// Ways to start a guest.
-const (
-	bootUEFI = string(types.BootModeValuesUefi)
-	bootBIOS = string(types.BootModeValuesLegacyBios)
-)
-
-// Devices of the root volume that a request does not name.
-const defaultRootDevice = "/dev/sda1"
 
 // isCode tells whether err is the answer of a code.
 func isCode(err error, code string) bool {
@@ -86,15 +78,15 @@ func imageAsked(c *principal.Caller, in *ec2.RegisterImageInput) (fsm.Image, err
 		"ImdsSupport", "EnaSupport", "SriovNetSupport", "TpmSupport", "UefiData", "TagSpecifications"); err != nil {
 		return image, err
 	}
-	if err := checkDescription(in.Description); err != nil {
+	if err := base.CheckDescription(in.Description); err != nil {
 		return image, err
 	}
 	if kind := aws.ToString(in.VirtualizationType); kind != "" && kind != string(types.VirtualizationTypeHvm) {
 		return image, base.Bad(base.CodeUnsupported, "The virtualization type '%s' is not supported: images are hvm.", kind)
 	}
 	image = fsm.Image{
-		Account: base.Account(c), Name: *in.Name, Description: aws.ToString(in.Description), Arch: orElse(string(in.Architecture), archX86),
-		BootMode: string(in.BootMode), RootDevice: orElse(aws.ToString(in.RootDeviceName), defaultRootDevice),
+		Account: base.Account(c), Name: *in.Name, Description: aws.ToString(in.Description), Arch: cmp.Or(string(in.Architecture), base.ArchX86),
+		BootMode: string(in.BootMode), RootDevice: cmp.Or(aws.ToString(in.RootDeviceName), base.DefaultRootDevice),
 		TokensOnly: in.ImdsSupport == types.ImdsSupportValuesV20, NoENA: !aws.ToBool(in.EnaSupport), TPM: in.TpmSupport == types.TpmSupportValuesV20,
 	}
 	if in.TpmSupport != "" && !image.TPM {
@@ -103,32 +95,17 @@ func imageAsked(c *principal.Caller, in *ec2.RegisterImageInput) (fsm.Image, err
 	return image, checkBoot(image)
 }
 
-// checkBoot refuses an image that could not boot.
-func checkBoot(image fsm.Image) error {
-	if image.Arch != archX86 && image.Arch != archARM {
-		return base.Bad(base.CodeUnsupported, "The architecture '%s' is not supported: give %s or %s.", image.Arch, archX86, archARM)
-	}
-	if !deviceName.MatchString(image.RootDevice) {
-		return badMapping("Invalid device name %s", image.RootDevice)
-	}
-	if image.BootMode == bootBIOS && image.Arch == archARM {
-		return base.Bad(base.CodeCombination, "The boot mode legacy-bios is not supported for the architecture arm64.")
-	}
-	if image.TPM && !onlyUEFI(image) {
-		return base.Bad(base.CodeCombination, "The parameter TpmSupport needs the boot mode uefi.")
-	}
-	return nil
-}
-
 // onlyUEFI tells whether an image boots by UEFI and by nothing else.
-func onlyUEFI(image fsm.Image) bool { return image.BootMode == bootUEFI || image.Arch == archARM }
+func onlyUEFI(image fsm.Image) bool {
+	return image.BootMode == base.BootUEFI || image.Arch == base.ArchARM
+}
 
 // bootOn is how an instance of the architecture boots from an image of the boot mode.
 func bootOn(arch, mode string) string {
-	if mode == bootUEFI || mode == string(types.BootModeValuesUefiPreferred) || arch == archARM {
-		return bootUEFI
+	if mode == base.BootUEFI || mode == string(types.BootModeValuesUefiPreferred) || arch == base.ArchARM {
+		return base.BootUEFI
 	}
-	return bootBIOS
+	return base.BootBIOS
 }
 
 // virtualName is what a device for instance store is called. Source: "Block device mappings", Amazon EC2 User Guide.
@@ -193,7 +170,7 @@ func mappingAsked(v *fsm.View, owner fsm.AccountID, name string, ebs *types.EbsB
 		if err := base.CheckID("snap", id); err != nil {
 			return out, err
 		}
-		snapshot, err := completedSnapshot(v, owner, fsm.SnapshotID(id))
+		snapshot, err := base.CompletedSnapshot(v, owner, fsm.SnapshotID(id))
 		if err != nil {
 			return out, err
 		}
@@ -230,7 +207,7 @@ func (s *Service) DescribeImageAttribute(ctx context.Context, c *principal.Calle
 	var image fsm.Image
 	var encrypted []fsm.SnapshotID
 	err = s.Steps.Read(ctx, func(v *fsm.View) (err error) {
-		image, err = ownImage(v, base.Account(c), fsm.ImageID(id))
+		image, err = base.OwnImage(v, base.Account(c), fsm.ImageID(id))
 		encrypted = encryptedOf(v, image)
 		return err
 	})
@@ -302,7 +279,7 @@ func (s *Service) ModifyImageAttribute(ctx context.Context, c *principal.Caller,
 		return nil, err
 	}
 	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		image, err := ownImage(v, base.Account(c), fsm.ImageID(id))
+		image, err := base.OwnImage(v, base.Account(c), fsm.ImageID(id))
 		if err != nil {
 			return nil, err
 		}
@@ -333,7 +310,7 @@ func imageChange(in *ec2.ModifyImageAttributeInput) (func(*fsm.Image), error) {
 		if in.Description != nil {
 			text = in.Description.Value
 		}
-		return func(x *fsm.Image) { x.Description = aws.ToString(text) }, checkDescription(text)
+		return func(x *fsm.Image) { x.Description = aws.ToString(text) }, base.CheckDescription(text)
 	}
 	add, remove := permissionsAsked(in)
 	if len(add)+len(remove) == 0 {
@@ -396,11 +373,25 @@ func (s *Service) ResetImageAttribute(ctx context.Context, c *principal.Caller, 
 		return nil, base.Missing("attribute")
 	}
 	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		image, err := ownImage(v, base.Account(c), fsm.ImageID(id))
+		image, err := base.OwnImage(v, base.Account(c), fsm.ImageID(id))
 		if err != nil {
 			return nil, err
 		}
 		return &fsm.ModifyImage{ID: image.ID, Account: base.Account(c), Rev: image.Rev, Description: image.Description}, operation.DryRun(in.DryRun)
 	})
 	return &ec2.ResetImageAttributeOutput{}, err
+}
+
+// checkBoot refuses an image that could not boot.
+func checkBoot(image fsm.Image) error {
+	if err := base.CheckArchitecture(image); err != nil {
+		return err
+	}
+	if !deviceName.MatchString(image.RootDevice) {
+		return badMapping("Invalid device name %s", image.RootDevice)
+	}
+	if image.TPM && !onlyUEFI(image) {
+		return base.Bad(base.CodeCombination, "The parameter TpmSupport needs the boot mode uefi.")
+	}
+	return nil
 }

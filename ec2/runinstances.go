@@ -53,8 +53,8 @@ type launch struct {
 	tags       map[types.ResourceType][]fsm.Tag
 	zone       string
 	zoneID     string
-	group      groupAsked
-	capacity   reservationAsked
+	group      groupRef
+	capacity   reservationSpec
 	subnet     string
 	groups     []string // ids
 	groupNames []string
@@ -203,11 +203,11 @@ func (l *launch) checkImage(in *sdk.RunInstancesInput) (err error) {
 }
 
 func (l *launch) checkPlacement(in *sdk.RunInstancesInput) (err error) {
-	if l.capacity, err = askedReservation(in.CapacityReservationSpecification); err != nil || in.Placement == nil {
+	if l.capacity, err = parseReservationSpec(in.CapacityReservationSpecification); err != nil || in.Placement == nil {
 		return err
 	}
 	l.zone, l.zoneID = aws.ToString(in.Placement.AvailabilityZone), aws.ToString(in.Placement.AvailabilityZoneId)
-	l.group = groupAsked{aws.ToString(in.Placement.GroupId), aws.ToString(in.Placement.GroupName), in.Placement.PartitionNumber}
+	l.group = groupRef{aws.ToString(in.Placement.GroupId), aws.ToString(in.Placement.GroupName), in.Placement.PartitionNumber}
 	if err := l.group.check(); err != nil {
 		return err
 	}

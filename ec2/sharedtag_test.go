@@ -27,7 +27,7 @@ func shared(t *testing.T, r *rig) (ids []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	image := r.image()
+	image := r.Image()
 	if _, err := r.Client.ModifyImageAttribute(ctx, &sdk.ModifyImageAttributeInput{
 		ImageId: &image, LaunchPermission: &types.LaunchPermissionModifications{Add: []types.LaunchPermission{{UserId: aws.String(ec2test.BobID)}}},
 	}); err != nil {

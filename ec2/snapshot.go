@@ -21,9 +21,6 @@ import (
 // noVolume is the volume of a snapshot that was not made of one.
 const noVolume = "vol-ffffffff"
 
-// maxDescription is how many bytes a snapshot's or image's description can have.
-const maxDescription = 255
-
 // snapshotRow is a snapshot and its tags.
 type snapshotRow struct {
 	fsm.Snapshot
@@ -64,15 +61,6 @@ var snapshotFilters = operation.Filters[snapshotRow]{
 	Tags: func(r snapshotRow) []fsm.Tag { return r.tags },
 }
 
-// ownSnapshot is an account's snapshot of an id.
-func ownSnapshot(v *fsm.View, owner fsm.AccountID, id fsm.SnapshotID) (fsm.Snapshot, error) {
-	x, ok := fsm.Snapshots.Get(v, id)
-	if !ok || x.Account != owner {
-		return x, base.NotFound(string(id))
-	}
-	return x, nil
-}
-
 // usableSnapshot is a snapshot of an id that an account can make volumes of: its own, or one that is shared with it.
 func usableSnapshot(v *fsm.View, who fsm.AccountID, id fsm.SnapshotID) (fsm.Snapshot, error) {
 	x, ok := fsm.Snapshots.Get(v, id)
@@ -80,29 +68,9 @@ func usableSnapshot(v *fsm.View, who fsm.AccountID, id fsm.SnapshotID) (fsm.Snap
 		return x, base.NotFound(string(id))
 	}
 	if x.State != fsm.SnapshotCompleted {
-		return x, errIncomplete(x)
+		return x, base.Incomplete(x)
 	}
 	return x, nil
-}
-
-// completedSnapshot is an account's snapshot of an id that images can be made of.
-func completedSnapshot(v *fsm.View, owner fsm.AccountID, id fsm.SnapshotID) (fsm.Snapshot, error) {
-	x, err := ownSnapshot(v, owner, id)
-	if err == nil && x.State != fsm.SnapshotCompleted {
-		err = errIncomplete(x)
-	}
-	return x, err
-}
-
-func errIncomplete(x fsm.Snapshot) error {
-	return base.Bad("IncorrectState", "Snapshot '%s' is in the state '%s': it must be completed.", x.ID, x.State)
-}
-
-func checkDescription(s *string) error {
-	if len(aws.ToString(s)) > maxDescription {
-		return base.Invalid("The description exceeds the maximum length of %d characters.", maxDescription)
-	}
-	return nil
 }
 
 // freezePatience is how long the content of a snapshot may take to be decided.
@@ -126,7 +94,7 @@ func (s *Service) CreateSnapshotFor(
 	if err := constants.Supports(in, "VolumeId", "Description", "TagSpecifications"); err != nil {
 		return nil, err
 	}
-	if err := checkDescription(in.Description); err != nil {
+	if err := base.CheckDescription(in.Description); err != nil {
 		return nil, err
 	}
 	tags, err := base.SpecifiedTags(in.TagSpecifications, types.ResourceTypeSnapshot)
@@ -183,7 +151,7 @@ func (s *Service) snapshotOut(r snapshotRow) types.Snapshot {
 	out := types.Snapshot{
 		SnapshotId: aws.String(string(r.ID)), VolumeId: aws.String(r.volume()), VolumeSize: aws.Int32(int32(r.Size)), State: types.SnapshotState(r.State),
 		Progress: aws.String(r.progress()), StartTime: base.Time(r.Started), OwnerId: aws.String(string(r.Account)), Description: aws.String(r.Description),
-		Encrypted: aws.Bool(len(r.Key) > 0), KmsKeyId: s.keyARN(r.Account, r.Key), StorageTier: types.StorageTierStandard, Tags: base.TagsHeld(r.tags),
+		Encrypted: aws.Bool(len(r.Key) > 0), KmsKeyId: s.KeyARN(r.Account, r.Key), StorageTier: types.StorageTierStandard, Tags: base.TagsHeld(r.tags),
 	}
 	if r.Message != "" {
 		out.StateMessage = aws.String(r.Message)
@@ -272,7 +240,7 @@ func (s *Service) DeleteSnapshot(ctx context.Context, c *principal.Caller, in *e
 		return nil, err
 	}
 	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		x, err := ownSnapshot(v, base.Account(c), fsm.SnapshotID(id))
+		x, err := base.OwnSnapshot(v, base.Account(c), fsm.SnapshotID(id))
 		if err != nil {
 			return nil, err
 		}

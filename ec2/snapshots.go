@@ -35,7 +35,7 @@ func (s *Service) CreateSnapshotsFor(
 	if err := constants.Supports(in, "InstanceSpecification", "Description", "TagSpecifications", "CopyTagsFromSource"); err != nil {
 		return nil, err
 	}
-	if err := checkDescription(in.Description); err != nil {
+	if err := base.CheckDescription(in.Description); err != nil {
 		return nil, err
 	}
 	tags, err := base.SpecifiedTags(in.TagSpecifications, types.ResourceTypeSnapshot)

@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -27,7 +28,7 @@ func (s *Service) DescribeSnapshotAttribute(ctx context.Context, c *principal.Ca
 	}
 	var x fsm.Snapshot
 	err = s.Steps.Read(ctx, func(v *fsm.View) (err error) {
-		x, err = ownSnapshot(v, base.Account(c), fsm.SnapshotID(id))
+		x, err = base.OwnSnapshot(v, base.Account(c), fsm.SnapshotID(id))
 		return err
 	})
 	if err != nil {
@@ -66,7 +67,7 @@ func (s *Service) ModifySnapshotAttribute(ctx context.Context, c *principal.Call
 	}
 	for _, p := range slices.Concat(add, remove) {
 		if user := aws.ToString(p.UserId); user == "" && p.Group != types.PermissionGroupAll || user != "" && (p.Group != "" || !isAccountID(user)) {
-			return nil, base.Invalid("Invalid value '%s' for %s.", orElse(user, string(p.Group)), "createVolumePermission")
+			return nil, base.Invalid("Invalid value '%s' for %s.", cmp.Or(user, string(p.Group)), "createVolumePermission")
 		}
 	}
 	err = s.changeSnapshot(ctx, c, id, in.DryRun, func(v *fsm.View, x *fsm.Snapshot) error {
@@ -137,7 +138,7 @@ func (s *Service) ResetSnapshotAttribute(ctx context.Context, c *principal.Calle
 // changeSnapshot changes the record of one of the account's snapshots.
 func (s *Service) changeSnapshot(ctx context.Context, c *principal.Caller, id string, dry *bool, change func(*fsm.View, *fsm.Snapshot) error) error {
 	return s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		x, err := ownSnapshot(v, base.Account(c), fsm.SnapshotID(id))
+		x, err := base.OwnSnapshot(v, base.Account(c), fsm.SnapshotID(id))
 		if err != nil {
 			return nil, err
 		}
@@ -152,7 +153,7 @@ func (s *Service) changeSnapshot(ctx context.Context, c *principal.Caller, id st
 
 // publicState returns the state of the account's block on public sharing in EC2's words.
 func publicState(blocked string) types.SnapshotBlockPublicAccessState {
-	return types.SnapshotBlockPublicAccessState(orElse(blocked, string(types.SnapshotBlockPublicAccessStateUnblocked)))
+	return types.SnapshotBlockPublicAccessState(cmp.Or(blocked, string(types.SnapshotBlockPublicAccessStateUnblocked)))
 }
 
 // EnableSnapshotBlockPublicAccess keeps the account's snapshots from being shared with everybody: all, or those that are not yet.

@@ -14,14 +14,14 @@ import (
 
 func TestASharedSnapshotIsUsedByThoseWhomItIsSharedWith(t *testing.T) {
 	r := newStorageRig(t)
-	id := r.blocks(map[int64]byte{0: 7})
+	id := r.BuildSnapshot(map[int64]byte{0: 7})
 	bobUses := func(want string) {
 		t.Helper()
 		_, err := r.Bob.CreateVolume(r.ctx, &sdk.CreateVolumeInput{AvailabilityZone: str(storageZone), SnapshotId: &id})
 		ec2test.WantCode(t, err, want)
 		_, err = r.Bob.DescribeSnapshots(r.ctx, &sdk.DescribeSnapshotsInput{SnapshotIds: []string{id}})
 		ec2test.WantCode(t, err, want)
-		_, err = r.bobs.ListSnapshotBlocks(r.ctx, &ebssdk.ListSnapshotBlocksInput{SnapshotId: &id})
+		_, err = r.BobEBS.ListSnapshotBlocks(r.ctx, &ebssdk.ListSnapshotBlocksInput{SnapshotId: &id})
 		if (err == nil) != (want == "") {
 			t.Errorf("its blocks: %v", err)
 		}
@@ -82,7 +82,7 @@ func TestASharedSnapshotIsUsedByThoseWhomItIsSharedWith(t *testing.T) {
 
 func TestALockedSnapshotIsDeletedWhenItsLockAllowsIt(t *testing.T) {
 	r := newStorageRig(t)
-	id := r.blocks(map[int64]byte{0: 7})
+	id := r.BuildSnapshot(map[int64]byte{0: 7})
 	lock := func(in sdk.LockSnapshotInput, want string) (out *sdk.LockSnapshotOutput) {
 		t.Helper()
 		in.SnapshotId = &id

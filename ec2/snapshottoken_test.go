@@ -23,13 +23,13 @@ func TestATokenMakesASnapshotOnceAlsoAfterOneThatFailed(t *testing.T) {
 		}
 		return *out.SnapshotId, nil
 	}
-	r.storage.broken = errors.New("its node is away")
+	r.Storage.Broken = errors.New("its node is away")
 	for range 2 {
 		if id, err := take("a"); err == nil {
 			t.Errorf("%s was made", id)
 		}
 	}
-	r.storage.broken = nil
+	r.Storage.Broken = nil
 	first, err := take("a")
 	r.ok(err)
 	again, err := take("a")

@@ -24,7 +24,7 @@ func status(t *testing.T, r *rig, id string) types.InstanceStatus {
 
 func TestStatusTellsOfPanicsBadDisksAndLostNodes(t *testing.T) {
 	r := newRig(t)
-	ids := r.run(r.image(), "t3.nano", 3)
+	ids := r.run(r.Image(), "t3.nano", 3)
 	out, err := r.Client.DescribeInstanceStatus(t.Context(), &sdk.DescribeInstanceStatusInput{})
 	if err != nil || len(out.InstanceStatuses) != 0 {
 		t.Errorf("status of instances that do not run: %v, %v", out, err)
@@ -33,7 +33,7 @@ func TestStatusTellsOfPanicsBadDisksAndLostNodes(t *testing.T) {
 		t.Errorf("pending: %+v", s)
 	}
 	for _, id := range ids {
-		r.observe(id, fsm.InstanceRunning)
+		r.Observe(id, fsm.InstanceRunning)
 	}
 	if s := status(t, r, ids[0]); s.InstanceStatus.Status != "ok" || s.SystemStatus.Status != "ok" || s.InstanceStatus.Details[0].Status != "passed" {
 		t.Errorf("running: %+v", s)
@@ -60,8 +60,8 @@ func TestStatusTellsOfPanicsBadDisksAndLostNodes(t *testing.T) {
 	if s := status(t, r, ids[0]); s.InstanceStatus.Status != "ok" {
 		t.Errorf("rebooted: %+v", s)
 	}
-	for i := range r.nodes {
-		r.kill(i)
+	for i := range r.Nodes {
+		r.Kill(i)
 	}
 	if s := status(t, r, ids[2]); s.SystemStatus.Status != "impaired" || s.InstanceStatus.Status != "insufficient-data" {
 		t.Errorf("node lost: %+v", s)
@@ -70,7 +70,7 @@ func TestStatusTellsOfPanicsBadDisksAndLostNodes(t *testing.T) {
 
 func TestTheConsoleIsBase64(t *testing.T) {
 	r := newRig(t)
-	id := r.run(r.image(), "t3.nano", 1)[0]
+	id := r.run(r.Image(), "t3.nano", 1)[0]
 	out, err := r.Client.GetConsoleOutput(t.Context(), &sdk.GetConsoleOutputInput{InstanceId: &id})
 	if err != nil {
 		t.Fatal(err)
@@ -84,8 +84,8 @@ func TestTheConsoleIsBase64(t *testing.T) {
 
 func TestTheScreenIsBase64(t *testing.T) {
 	r := newRig(t)
-	id := r.run(r.image(), "t3.nano", 1)[0]
-	r.observe(id, fsm.InstanceRunning)
+	id := r.run(r.Image(), "t3.nano", 1)[0]
+	r.Observe(id, fsm.InstanceRunning)
 	out, err := r.Client.GetConsoleScreenshot(t.Context(), &sdk.GetConsoleScreenshotInput{InstanceId: &id, WakeUp: aws.Bool(true)})
 	if err != nil {
 		t.Fatal(err)
@@ -101,7 +101,7 @@ func TestTheScreenIsBase64(t *testing.T) {
 
 func TestTheEncryptedPasswordIsOnTheConsole(t *testing.T) {
 	r := newRig(t)
-	id := r.run(r.image(), "t3.nano", 1)[0]
+	id := r.run(r.Image(), "t3.nano", 1)[0]
 	for console, want := range map[string]string{
 		"login:": "",
 		"<Password>old</Password>\r\n<Password>\r\nb25l\r\ndHdv\r\n</Password>\r\nWindows is Ready to use\r\n": "b25ldHdv",
@@ -119,8 +119,8 @@ func TestTheEncryptedPasswordIsOnTheConsole(t *testing.T) {
 func TestAttributesAreToldAndChanged(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	id := r.run(r.image(), "t3.nano", 1)[0]
-	r.observe(id, fsm.InstanceRunning)
+	id := r.run(r.Image(), "t3.nano", 1)[0]
+	r.Observe(id, fsm.InstanceRunning)
 	get := func(name types.InstanceAttributeName) *sdk.DescribeInstanceAttributeOutput {
 		t.Helper()
 		out, err := r.Client.DescribeInstanceAttribute(ctx, &sdk.DescribeInstanceAttributeInput{InstanceId: &id, Attribute: name})
@@ -159,7 +159,7 @@ func TestAttributesAreToldAndChanged(t *testing.T) {
 	if _, err := r.Client.StopInstances(ctx, &sdk.StopInstancesInput{InstanceIds: []string{id}}); err != nil {
 		t.Fatal(err)
 	}
-	r.observe(id, fsm.InstanceStopped)
+	r.Observe(id, fsm.InstanceStopped)
 	ec2test.WantCode(t, set(sdk.ModifyInstanceAttributeInput{InstanceType: textValue("t3.small")}), "")
 	ec2test.WantCode(t, set(sdk.ModifyInstanceAttributeInput{UserData: &types.SecureBlobAttributeValue{Value: []byte("#!x")}}), "")
 	if out := get("userData"); *out.UserData.Value != base64.StdEncoding.EncodeToString([]byte("#!x")) {
@@ -179,7 +179,7 @@ func TestAttributesAreToldAndChanged(t *testing.T) {
 func TestMetadataOptionsAreToldAndChanged(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	in := launchOf(r.image(), "t3.nano", 1, 1)
+	in := ec2test.LaunchInput(r.Image(), "t3.nano", 1, 1)
 	in.MetadataOptions = &types.InstanceMetadataOptionsRequest{HttpTokens: types.HttpTokensStateRequired, HttpPutResponseHopLimit: aws.Int32(2)}
 	out, err := r.Client.RunInstances(ctx, in)
 	if err != nil {
@@ -199,15 +199,15 @@ func TestMetadataOptionsAreToldAndChanged(t *testing.T) {
 		t.Errorf("changed to %+v", o)
 	}
 	ec2test.WantCode(t, set(sdk.ModifyInstanceMetadataOptionsInput{HttpPutResponseHopLimit: aws.Int32(0)}), "InvalidParameterValue")
-	r.observe(id, fsm.InstanceTerminated)
+	r.Observe(id, fsm.InstanceTerminated)
 	ec2test.WantCode(t, set(sdk.ModifyInstanceMetadataOptionsInput{HttpTokens: types.HttpTokensStateOptional}), "IncorrectInstanceState")
 }
 
 func TestChangesOfInstancesAreRefusedInTheWordsOfEC2(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	ids := r.run(r.image(), "t3.nano", 2)
-	r.observe(ids[0], fsm.InstanceRunning)
+	ids := r.run(r.Image(), "t3.nano", 2)
+	r.Observe(ids[0], fsm.InstanceRunning)
 	start := func(ids ...string) error {
 		_, err := r.Client.StartInstances(ctx, &sdk.StartInstancesInput{InstanceIds: ids})
 		return err

@@ -31,7 +31,7 @@ func tagsOf(t *testing.T, r *rig, id string) map[string]string {
 func TestTagsAreGivenReplacedAndTaken(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
-	id := r.run(r.image(), "t3.nano", 1)[0]
+	id := r.run(r.Image(), "t3.nano", 1)[0]
 	give := func(key, value string) error {
 		_, err := r.Client.CreateTags(ctx, &sdk.CreateTagsInput{Resources: []string{id}, Tags: []types.Tag{{Key: &key, Value: &value}}})
 		return err

@@ -62,7 +62,7 @@ func (s *Service) topologyOut(r instanceRow) types.InstanceTopology {
 		out.GroupName = aws.String(r.placement.Name)
 	}
 	if r.State == fsm.InstanceRunning {
-		out.NetworkNodes = []string{networkNode(r.Account, s.Region), networkNode(r.Account, s.node(r.Node).Zone), networkNode(r.Account, string(r.Node))}
+		out.NetworkNodes = []string{networkNode(r.Account, s.Region), networkNode(r.Account, s.cluster().Node(r.Node).Zone), networkNode(r.Account, string(r.Node))}
 	}
 	return out
 }

@@ -15,7 +15,7 @@ import (
 
 func TestTheTopologyTellsWhichInstancesAreNear(t *testing.T) {
 	r, _ := newLossRig(t)
-	a, b, c, d := r.runOn(0, "t3.nano"), r.runOn(0, "t3.nano"), r.runOn(1, "t3.nano"), r.runOn(2, "t3.nano")
+	a, b, c, d := r.RunOn(0, "t3.nano"), r.RunOn(0, "t3.nano"), r.RunOn(1, "t3.nano"), r.RunOn(2, "t3.nano")
 	out, err := r.Client.DescribeInstanceTopology(t.Context(), &sdk.DescribeInstanceTopologyInput{})
 	if err != nil || len(out.Instances) != 4 {
 		t.Fatalf("%+v, %v", out, err)
@@ -42,7 +42,7 @@ func TestTheTopologyTellsWhichInstancesAreNear(t *testing.T) {
 	if _, err := r.Client.StopInstances(t.Context(), &sdk.StopInstancesInput{InstanceIds: []string{a}}); err != nil {
 		t.Fatal(err)
 	}
-	r.observe(a, fsm.InstanceStopped)
+	r.Observe(a, fsm.InstanceStopped)
 	out, err = r.Client.DescribeInstanceTopology(t.Context(), &sdk.DescribeInstanceTopologyInput{InstanceIds: []string{a}})
 	if err != nil || len(out.Instances[0].NetworkNodes) != 0 {
 		t.Errorf("a stopped instance is at %+v, %v", out, err)
@@ -53,7 +53,7 @@ func TestTheTopologyTellsWhichInstancesAreNear(t *testing.T) {
 
 func TestTheImageOfAnInstanceIsToldWhileItIsThere(t *testing.T) {
 	r, _ := newLossRig(t)
-	id := r.runOn(0, "t3.nano")
+	id := r.RunOn(0, "t3.nano")
 	ask := func() types.InstanceImageMetadata {
 		t.Helper()
 		out, err := r.Client.DescribeInstanceImageMetadata(t.Context(), &sdk.DescribeInstanceImageMetadataInput{InstanceIds: []string{id}})
@@ -65,17 +65,17 @@ func TestTheImageOfAnInstanceIsToldWhileItIsThere(t *testing.T) {
 	if x := ask().ImageMetadata; *x.Name != "tiny" || *x.OwnerId != ec2test.AliceID || x.State != types.ImageStateAvailable || *x.IsPublic {
 		t.Errorf("%+v", x)
 	}
-	if _, err := r.Client.DeregisterImage(t.Context(), &sdk.DeregisterImageInput{ImageId: &r.ami}); err != nil {
+	if _, err := r.Client.DeregisterImage(t.Context(), &sdk.DeregisterImageInput{ImageId: &r.AMI}); err != nil {
 		t.Fatal(err)
 	}
-	if x := ask().ImageMetadata; *x.ImageId != r.ami || x.Name != nil || x.State != "" {
+	if x := ask().ImageMetadata; *x.ImageId != r.AMI || x.Name != nil || x.State != "" {
 		t.Errorf("of an image that is gone: %+v", x)
 	}
 }
 
 func TestAReportIsForInstancesThatRun(t *testing.T) {
 	r, _ := newLossRig(t)
-	id := r.runOn(0, "t3.nano")
+	id := r.RunOn(0, "t3.nano")
 	report := func(change func(*sdk.ReportInstanceStatusInput)) error {
 		in := &sdk.ReportInstanceStatusInput{Instances: []string{id}, Status: types.ReportStatusTypeImpaired, ReasonCodes: []types.ReportInstanceReasonCodes{types.ReportInstanceReasonCodesOther}}
 		change(in)
@@ -105,7 +105,7 @@ func TestThereIsNoSpotCapacity(t *testing.T) {
 	ec2test.WantCode(t, err, "Unsupported")
 	_, err = r.Client.RequestSpotInstances(t.Context(), &sdk.RequestSpotInstancesInput{DryRun: aws.Bool(true)})
 	ec2test.WantCode(t, err, "DryRunOperation")
-	in := launchOf(r.image(), "t3.nano", 1, 1)
+	in := ec2test.LaunchInput(r.Image(), "t3.nano", 1, 1)
 	in.InstanceMarketOptions = &types.InstanceMarketOptionsRequest{MarketType: types.MarketTypeSpot}
 	_, err = r.Client.RunInstances(t.Context(), in)
 	ec2test.WantCode(t, err, "Unsupported")

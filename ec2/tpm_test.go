@@ -32,8 +32,8 @@ func (r *rig) tryRun(ami, typ string, n int32) error {
 	return err
 }
 
-// whyNot returns what Why says of each node.
-func (r *rig) whyNot(id string) map[fsm.NodeID]string {
+// placementError returns what Why says of each node.
+func (r *rig) placementError(id string) map[fsm.NodeID]string {
 	r.T.Helper()
 	fits, err := r.service.Why(r.T.Context(), fsm.InstanceID(id))
 	if err != nil {
@@ -64,7 +64,7 @@ func (r *rig) giveTPM(id string) {
 
 func TestATPMNeedsUEFI(t *testing.T) {
 	r := newRig(t)
-	r.image()
+	r.Image()
 	for _, mode := range []types.BootModeValues{"", types.BootModeValuesLegacyBios, types.BootModeValuesUefiPreferred} {
 		_, err := r.registerWith(func(in *sdk.RegisterImageInput) { in.TpmSupport, in.BootMode = types.TpmSupportValuesV20, mode })
 		ec2test.WantCode(t, err, "InvalidParameterCombination")
@@ -75,7 +75,7 @@ func TestATPMNeedsUEFI(t *testing.T) {
 
 func TestInstancesWithATPMGoToNodesWithSwtpm(t *testing.T) {
 	r := newRig(t)
-	plain := r.run(r.image(), "t3.nano", 1)[0]
+	plain := r.run(r.Image(), "t3.nano", 1)[0]
 	ami, err := r.registerWith(func(in *sdk.RegisterImageInput) { in.TpmSupport = types.TpmSupportValuesV20 })
 	if err != nil {
 		t.Fatal(err)
@@ -91,13 +91,13 @@ func TestInstancesWithATPMGoToNodesWithSwtpm(t *testing.T) {
 	}
 	ec2test.WantCode(t, r.tryRun(ami, "t3.nano", 1), "Unsupported")
 	before := supporting()
-	r.nodes[1].TPM = true
+	r.Nodes[1].TPM = true
 	if before != 0 || supporting() != 1 {
 		t.Errorf("%d types have a TPM without swtpm, and %d with it", before, supporting())
 	}
 	ids := r.run(ami, "t3.nano", 2)
-	for node, no := range r.whyNot(ids[0]) {
-		if strings.Contains(no, "swtpm") == (node == r.nodes[1].ID) || r.recordOf(ids[1]).Node != r.nodes[1].ID {
+	for node, no := range r.placementError(ids[0]) {
+		if strings.Contains(no, "swtpm") == (node == r.Nodes[1].ID) || r.recordOf(ids[1]).Node != r.Nodes[1].ID {
 			t.Errorf("%s: %q; an instance is on %s", node, no, r.recordOf(ids[1]).Node)
 		}
 	}

@@ -7,12 +7,6 @@ import (
 	"hive/ec2/base"
 )
 
-// Architectures, as EC2 names them.
-const (
-	archX86 = "x86_64"
-	archARM = "arm64"
-)
-
 // instanceType is a size that instances can have.
 type instanceType struct {
 	Name    string // "t3.micro"
@@ -55,36 +49,36 @@ var (
 	thirdSizes    = []size{{"medium", 1, 3840}, {"large", 2, 7680}, {"xlarge", 4, 15360}, {"2xlarge", 8, 30720}}
 	fourthCompute = []size{{"large", 2, 3840}, {"xlarge", 4, 7680}, {"2xlarge", 8, 15360}, {"4xlarge", 16, 30720}}
 	instanceTypes = slices.Concat(
-		family(instanceType{Name: "t2", Arch: archX86, Threads: 1, Burst: true, Current: true}, firstBurstSizes),
-		family(instanceType{Name: "t3", Arch: archX86, Threads: 2, Burst: true, Current: true}, burstSizes),
-		family(instanceType{Name: "t3a", Arch: archX86, Threads: 2, Burst: true, Current: true}, burstSizes),
-		family(instanceType{Name: "t4g", Arch: archARM, Threads: 1, Burst: true, Current: true}, burstSizes),
-		family(instanceType{Name: "m5", Arch: archX86, Threads: 2, Current: true}, generalSizes),
-		family(instanceType{Name: "m5a", Arch: archX86, Threads: 2, Current: true}, generalSizes),
-		family(instanceType{Name: "m6i", Arch: archX86, Threads: 2, Current: true}, generalSizes),
-		family(instanceType{Name: "m6a", Arch: archX86, Threads: 2, Current: true}, generalSizes),
-		family(instanceType{Name: "m7i", Arch: archX86, Threads: 2, Current: true}, generalSizes),
-		family(instanceType{Name: "m6g", Arch: archARM, Threads: 1, Current: true}, generalSmall),
-		family(instanceType{Name: "m7g", Arch: archARM, Threads: 1, Current: true}, generalSmall),
-		family(instanceType{Name: "m8g", Arch: archARM, Threads: 1, Current: true}, generalSmall),
-		family(instanceType{Name: "c5", Arch: archX86, Threads: 2, Current: true}, computeSizes),
-		family(instanceType{Name: "c6i", Arch: archX86, Threads: 2, Current: true}, computeSizes),
-		family(instanceType{Name: "c6a", Arch: archX86, Threads: 2, Current: true}, computeSizes),
-		family(instanceType{Name: "c7i", Arch: archX86, Threads: 2, Current: true}, computeSizes),
-		family(instanceType{Name: "c6g", Arch: archARM, Threads: 1, Current: true}, computeSmall),
-		family(instanceType{Name: "c7g", Arch: archARM, Threads: 1, Current: true}, computeSmall),
-		family(instanceType{Name: "c8g", Arch: archARM, Threads: 1, Current: true}, computeSmall),
-		family(instanceType{Name: "r5", Arch: archX86, Threads: 2, Current: true}, memorySizes),
-		family(instanceType{Name: "r6i", Arch: archX86, Threads: 2, Current: true}, memorySizes),
-		family(instanceType{Name: "r7i", Arch: archX86, Threads: 2, Current: true}, memorySizes),
-		family(instanceType{Name: "r6g", Arch: archARM, Threads: 1, Current: true}, memorySmall),
-		family(instanceType{Name: "r7g", Arch: archARM, Threads: 1, Current: true}, memorySmall),
-		family(instanceType{Name: "r8g", Arch: archARM, Threads: 1, Current: true}, memorySmall),
-		family(instanceType{Name: "t1", Arch: archX86, Threads: 1}, microSizes),
-		family(instanceType{Name: "m1", Arch: archX86, Threads: 1}, firstSizes),
-		family(instanceType{Name: "m3", Arch: archX86, Threads: 2}, thirdSizes),
-		family(instanceType{Name: "m4", Arch: archX86, Threads: 2}, generalSizes),
-		family(instanceType{Name: "c4", Arch: archX86, Threads: 2}, fourthCompute),
+		family(instanceType{Name: "t2", Arch: base.ArchX86, Threads: 1, Burst: true, Current: true}, firstBurstSizes),
+		family(instanceType{Name: "t3", Arch: base.ArchX86, Threads: 2, Burst: true, Current: true}, burstSizes),
+		family(instanceType{Name: "t3a", Arch: base.ArchX86, Threads: 2, Burst: true, Current: true}, burstSizes),
+		family(instanceType{Name: "t4g", Arch: base.ArchARM, Threads: 1, Burst: true, Current: true}, burstSizes),
+		family(instanceType{Name: "m5", Arch: base.ArchX86, Threads: 2, Current: true}, generalSizes),
+		family(instanceType{Name: "m5a", Arch: base.ArchX86, Threads: 2, Current: true}, generalSizes),
+		family(instanceType{Name: "m6i", Arch: base.ArchX86, Threads: 2, Current: true}, generalSizes),
+		family(instanceType{Name: "m6a", Arch: base.ArchX86, Threads: 2, Current: true}, generalSizes),
+		family(instanceType{Name: "m7i", Arch: base.ArchX86, Threads: 2, Current: true}, generalSizes),
+		family(instanceType{Name: "m6g", Arch: base.ArchARM, Threads: 1, Current: true}, generalSmall),
+		family(instanceType{Name: "m7g", Arch: base.ArchARM, Threads: 1, Current: true}, generalSmall),
+		family(instanceType{Name: "m8g", Arch: base.ArchARM, Threads: 1, Current: true}, generalSmall),
+		family(instanceType{Name: "c5", Arch: base.ArchX86, Threads: 2, Current: true}, computeSizes),
+		family(instanceType{Name: "c6i", Arch: base.ArchX86, Threads: 2, Current: true}, computeSizes),
+		family(instanceType{Name: "c6a", Arch: base.ArchX86, Threads: 2, Current: true}, computeSizes),
+		family(instanceType{Name: "c7i", Arch: base.ArchX86, Threads: 2, Current: true}, computeSizes),
+		family(instanceType{Name: "c6g", Arch: base.ArchARM, Threads: 1, Current: true}, computeSmall),
+		family(instanceType{Name: "c7g", Arch: base.ArchARM, Threads: 1, Current: true}, computeSmall),
+		family(instanceType{Name: "c8g", Arch: base.ArchARM, Threads: 1, Current: true}, computeSmall),
+		family(instanceType{Name: "r5", Arch: base.ArchX86, Threads: 2, Current: true}, memorySizes),
+		family(instanceType{Name: "r6i", Arch: base.ArchX86, Threads: 2, Current: true}, memorySizes),
+		family(instanceType{Name: "r7i", Arch: base.ArchX86, Threads: 2, Current: true}, memorySizes),
+		family(instanceType{Name: "r6g", Arch: base.ArchARM, Threads: 1, Current: true}, memorySmall),
+		family(instanceType{Name: "r7g", Arch: base.ArchARM, Threads: 1, Current: true}, memorySmall),
+		family(instanceType{Name: "r8g", Arch: base.ArchARM, Threads: 1, Current: true}, memorySmall),
+		family(instanceType{Name: "t1", Arch: base.ArchX86, Threads: 1}, microSizes),
+		family(instanceType{Name: "m1", Arch: base.ArchX86, Threads: 1}, firstSizes),
+		family(instanceType{Name: "m3", Arch: base.ArchX86, Threads: 2}, thirdSizes),
+		family(instanceType{Name: "m4", Arch: base.ArchX86, Threads: 2}, generalSizes),
+		family(instanceType{Name: "c4", Arch: base.ArchX86, Threads: 2}, fourthCompute),
 		gpuTypes,
 	)
 )

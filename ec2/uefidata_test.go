@@ -12,6 +12,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/ec2/base"
 	"hive/ec2/ec2test"
 	"hive/fsm"
 	"hive/internal/uefivars"
@@ -33,7 +34,7 @@ func flashOf(t testing.TB, vars ...uefivars.Variable) string {
 
 func TestTheVariablesOfAnInstanceAreTheFirstOfAnImagesInstances(t *testing.T) {
 	r := newRig(t)
-	source := r.run(r.image(), "t3.nano", 1)[0]
+	source := r.run(r.Image(), "t3.nano", 1)[0]
 	want := []uefivars.Variable{{Name: "Mark", Attributes: 7, Data: []byte("x")}}
 	r.variables = flashOf(t, want...)
 	got, err := r.Client.GetInstanceUefiData(t.Context(), &sdk.GetInstanceUefiDataInput{InstanceId: &source})
@@ -54,7 +55,7 @@ func TestTheVariablesOfAnInstanceAreTheFirstOfAnImagesInstances(t *testing.T) {
 	}
 
 	ec2test.WantCode(t, r.tryRun(ami, "t3.nano", 1), "Unsupported")
-	r.nodes[2].SecureBoot = []string{archX86}
+	r.Nodes[2].SecureBoot = []string{base.ArchX86}
 	id := r.run(ami, "t3.nano", 1)[0]
 	if _, err := r.Client.DeregisterImage(t.Context(), &sdk.DeregisterImageInput{ImageId: &ami}); err != nil {
 		t.Fatal(err)
@@ -65,7 +66,7 @@ func TestTheVariablesOfAnInstanceAreTheFirstOfAnImagesInstances(t *testing.T) {
 			t.Errorf("its first variables: %+v, %v", vars, err)
 		}
 	})
-	if no := r.whyNot(id)[r.nodes[0].ID]; !strings.Contains(no, "Secure Boot") || r.recordOf(id).Node != r.nodes[2].ID {
+	if no := r.placementError(id)[r.Nodes[0].ID]; !strings.Contains(no, "Secure Boot") || r.recordOf(id).Node != r.Nodes[2].ID {
 		t.Errorf("it is on %s, and of another node it is said: %q", r.recordOf(id).Node, no)
 	}
 
@@ -77,7 +78,7 @@ func TestTheVariablesOfAnInstanceAreTheFirstOfAnImagesInstances(t *testing.T) {
 
 func TestBadUefiDataIsRefused(t *testing.T) {
 	r := newRig(t)
-	r.image()
+	r.Image()
 	good, err := uefivars.Encode(nil)
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -12,6 +13,7 @@ import (
 	"hive/awsd/operation"
 	"hive/ec2/base"
 	"hive/ec2/blockdevice"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 )
 
@@ -168,7 +170,7 @@ func createdVolume(x types.Volume) *ec2.CreateVolumeOutput {
 func (s *Service) newCreateVolume(v *fsm.View, c *principal.Caller, in *ec2.CreateVolumeInput) (*fsm.CreateVolume, error) {
 	zone, err := s.zoneAsked(v, aws.ToString(in.AvailabilityZone), aws.ToString(in.AvailabilityZoneId))
 	if err != nil {
-		return nil, base.Bad("InvalidZone.NotFound", "The zone '%s' does not exist.", orElse(aws.ToString(in.AvailabilityZone), aws.ToString(in.AvailabilityZoneId)))
+		return nil, base.Bad("InvalidZone.NotFound", "The zone '%s' does not exist.", cmp.Or(aws.ToString(in.AvailabilityZone), aws.ToString(in.AvailabilityZoneId)))
 	}
 	var from *fsm.Snapshot
 	var least int64
@@ -190,7 +192,7 @@ func (s *Service) newCreateVolume(v *fsm.View, c *principal.Caller, in *ec2.Crea
 	if x.Multi = aws.ToBool(in.MultiAttachEnabled); x.Multi && x.Type != "io1" && x.Type != "io2" {
 		return nil, base.Bad(base.CodeCombination, "The parameter MultiAttachEnabled is not supported for %s volumes. Use the type io2 or io1.", x.Type)
 	}
-	if err := s.placeVolume(keepersOf(s.cfg.Nodes()), &x, ""); err != nil {
+	if err := s.placeVolume(scheduler.ReplicaHosts(s.cfg.Nodes()), &x, ""); err != nil {
 		return nil, err
 	}
 	return &fsm.CreateVolume{Volume: x}, nil
@@ -217,7 +219,7 @@ func (s *Service) listVolumes(ctx context.Context, c *principal.Caller, in any, 
 func (s *Service) volumeOut(r volumeRow) types.Volume {
 	out := types.Volume{
 		VolumeId: aws.String(string(r.ID)), AvailabilityZone: aws.String(r.Zone), CreateTime: base.Time(r.Created), Encrypted: aws.Bool(len(r.Key) > 0),
-		KmsKeyId: s.keyARN(r.Account, r.Key),
+		KmsKeyId: s.KeyARN(r.Account, r.Key),
 		Size:     aws.Int32(int32(r.Size)), SnapshotId: aws.String(string(r.Snapshot)), State: types.VolumeState(r.State()),
 		VolumeType: types.VolumeType(r.Type), Iops: ptr32(r.IOPS), Throughput: ptr32(r.Throughput), MultiAttachEnabled: aws.Bool(r.Multi), FastRestored: fastRestored(r.Fast),
 		Tags: base.TagsHeld(r.tags), Attachments: []types.VolumeAttachment{},

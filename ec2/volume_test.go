@@ -43,7 +43,7 @@ func TestAVolumeIsMadeAsAskedAndTold(t *testing.T) {
 		*x.AvailabilityZone != storageZone || x.VolumeType != types.VolumeTypeGp3 || *x.Encrypted || len(x.Attachments) != 0 || x.CreateTime == nil {
 		t.Errorf("%+v", x)
 	}
-	if n := len(r.record(other).Replicas); n != 3 {
+	if n := len(r.VolumeRecord(other).Replicas); n != 3 {
 		t.Errorf("the log has %d copies", n)
 	}
 	status, err := r.Client.DescribeVolumeStatus(r.ctx, &sdk.DescribeVolumeStatusInput{VolumeIds: []string{other}})
@@ -141,11 +141,11 @@ func TestAWrongVolumeIsRefusedInAWSsWords(t *testing.T) {
 
 func TestAVolumeNeedsNodesThatCanKeepIt(t *testing.T) {
 	r := newStorageRig(t)
-	r.kill(0)
-	if n := len(r.record(r.volume(1)).Replicas); n != 3 {
+	r.Kill(0)
+	if n := len(r.VolumeRecord(r.volume(1)).Replicas); n != 3 {
 		t.Errorf("with one node dead the log has %d copies", n)
 	}
-	r.kill(1)
+	r.Kill(1)
 	_, err := r.Client.CreateVolume(r.ctx, &sdk.CreateVolumeInput{AvailabilityZone: str(storageZone), Size: aws.Int32(1)})
 	ec2test.WantCode(t, err, "InsufficientVolumeCapacity")
 }
@@ -170,7 +170,7 @@ func TestAVolumeGoesFromInstanceToInstance(t *testing.T) {
 	ec2test.WantCode(t, attach(stopped, "/dev/sdf"), "VolumeInUse")
 	_, err = r.Client.DeleteVolume(r.ctx, &sdk.DeleteVolumeInput{VolumeId: &id})
 	ec2test.WantCode(t, err, "VolumeInUse")
-	r.Must(&fsm.SetVolumeAttached{ID: fsm.VolumeID(id), Generation: r.record(id).Generation})
+	r.Must(&fsm.SetVolumeAttached{ID: fsm.VolumeID(id), Generation: r.VolumeRecord(id).Generation})
 	list, err := r.Client.DescribeVolumes(r.ctx, &sdk.DescribeVolumesInput{Filters: []types.Filter{
 		{Name: str("attachment.instance-id"), Values: []string{running}}, {Name: str("attachment.device"), Values: []string{"/dev/sdf"}},
 		{Name: str("attachment.status"), Values: []string{"attached"}}, {Name: str("attachment.delete-on-termination"), Values: []string{"false"}},
@@ -189,18 +189,18 @@ func TestAVolumeGoesFromInstanceToInstance(t *testing.T) {
 	ec2test.WantCode(t, detach(sdk.DetachVolumeInput{DryRun: aws.Bool(true)}), "DryRunOperation")
 	ec2test.WantCode(t, detach(sdk.DetachVolumeInput{InstanceId: &running, Device: str("/dev/sdf")}), "")
 	ec2test.WantCode(t, detach(sdk.DetachVolumeInput{}), "") // again
-	if a := r.record(id).Attachment; a.State != fsm.Detaching || a.Force {
+	if a := r.VolumeRecord(id).Attachment; a.State != fsm.Detaching || a.Force {
 		t.Errorf("%+v", a)
 	}
 	ec2test.WantCode(t, detach(sdk.DetachVolumeInput{Force: aws.Bool(true)}), "")
-	if a := r.record(id).Attachment; !a.Force {
+	if a := r.VolumeRecord(id).Attachment; !a.Force {
 		t.Errorf("%+v", a)
 	}
-	r.Must(&fsm.SetVolumeDetached{ID: fsm.VolumeID(id), Generation: r.record(id).Generation})
+	r.Must(&fsm.SetVolumeDetached{ID: fsm.VolumeID(id), Generation: r.VolumeRecord(id).Generation})
 	ec2test.WantCode(t, detach(sdk.DetachVolumeInput{}), "IncorrectState")
 	ec2test.WantCode(t, attach(stopped, "/dev/sdf"), "")
 	ec2test.WantCode(t, detach(sdk.DetachVolumeInput{}), "")
-	if r.record(id).Attachment != nil {
+	if r.VolumeRecord(id).Attachment != nil {
 		t.Error("a stopped instance did not let go at once")
 	}
 	_, err = r.Client.DeleteVolume(r.ctx, &sdk.DeleteVolumeInput{VolumeId: &id})
@@ -217,7 +217,7 @@ func TestARootVolumeIsNotDetachedFromAGuestThatRuns(t *testing.T) {
 	root := list.Volumes[0].VolumeId
 	_, err = r.Client.DetachVolume(r.ctx, &sdk.DetachVolumeInput{VolumeId: root})
 	ec2test.WantCode(t, err, "OperationNotPermitted")
-	r.observe(id, fsm.InstanceStopped)
+	r.Observe(id, fsm.InstanceStopped)
 	_, err = r.Client.DetachVolume(r.ctx, &sdk.DetachVolumeInput{VolumeId: root})
 	ec2test.WantCode(t, err, "")
 }
@@ -240,8 +240,8 @@ func TestASnapshotIsDecidedAtItsAnswerAndVolumesAreMadeOfIt(t *testing.T) {
 	snap, err := r.Client.CreateSnapshot(r.ctx, &sdk.CreateSnapshotInput{VolumeId: &id, Description: str("of data"),
 		TagSpecifications: []types.TagSpecification{{ResourceType: types.ResourceTypeSnapshot, Tags: []types.Tag{{Key: str("a"), Value: str("b")}}}}})
 	r.ok(err)
-	if r.storage.freezes != 1 || *snap.VolumeSize != 3 || *snap.VolumeId != id || *snap.Description != "of data" || len(snap.Tags) != 1 {
-		t.Errorf("%d freezes, %+v", r.storage.freezes, snap)
+	if r.Storage.Freezes != 1 || *snap.VolumeSize != 3 || *snap.VolumeId != id || *snap.Description != "of data" || len(snap.Tags) != 1 {
+		t.Errorf("%d freezes, %+v", r.Storage.Freezes, snap)
 	}
 	list, err := r.Client.DescribeSnapshots(r.ctx, &sdk.DescribeSnapshotsInput{OwnerIds: []string{"self"}, Filters: []types.Filter{
 		{Name: str("volume-id"), Values: []string{id}}, {Name: str("status"), Values: []string{"completed"}}, {Name: str("progress"), Values: []string{"100%"}}, {Name: str("tag:a"), Values: []string{"b"}},
@@ -258,7 +258,7 @@ func TestASnapshotIsDecidedAtItsAnswerAndVolumesAreMadeOfIt(t *testing.T) {
 	}
 	clone, err := r.Client.CreateVolume(r.ctx, &sdk.CreateVolumeInput{AvailabilityZone: str("us-test-1b"), SnapshotId: snap.SnapshotId})
 	r.ok(err)
-	if x := r.record(*clone.VolumeId); x.Size != 3 || x.Lineage != r.record(id).Lineage || x.Type != "gp2" || x.IOPS != 100 {
+	if x := r.VolumeRecord(*clone.VolumeId); x.Size != 3 || x.Lineage != r.VolumeRecord(id).Lineage || x.Type != "gp2" || x.IOPS != 100 {
 		t.Errorf("%+v", x)
 	}
 	_, err = r.Client.CreateVolume(r.ctx, &sdk.CreateVolumeInput{AvailabilityZone: str(storageZone), SnapshotId: snap.SnapshotId, Size: aws.Int32(2)})
@@ -288,10 +288,10 @@ func TestSnapshotsOfAnInstanceAreMadeTogether(t *testing.T) {
 		Description:           str("together"), CopyTagsFromSource: types.CopyTagsFromSourceVolume,
 		TagSpecifications: []types.TagSpecification{{ResourceType: types.ResourceTypeSnapshot, Tags: []types.Tag{{Key: str("a"), Value: str("own")}}}},
 	}
-	r.storage.broken = errors.New("its node is away")
+	r.Storage.Broken = errors.New("its node is away")
 	_, err = r.Client.CreateSnapshots(r.ctx, in)
 	ec2test.WantCode(t, err, "Unavailable")
-	r.storage.broken = nil
+	r.Storage.Broken = nil
 	list, err := r.Client.DescribeSnapshots(r.ctx, &sdk.DescribeSnapshotsInput{Filters: []types.Filter{{Name: str("description"), Values: []string{"together"}}}})
 	if err != nil || len(list.Snapshots) != 0 {
 		t.Errorf("of the attempt that failed: %v, %v", list, err)
@@ -323,7 +323,7 @@ func TestASnapshotThatCannotBeFrozenLeavesNothing(t *testing.T) {
 	id, instance := r.volume(1), r.instance(fsm.InstanceRunning)
 	_, err := r.Client.AttachVolume(r.ctx, &sdk.AttachVolumeInput{VolumeId: &id, InstanceId: &instance, Device: str("/dev/sdf")})
 	r.ok(err)
-	r.storage.broken = errors.New("its node is away")
+	r.Storage.Broken = errors.New("its node is away")
 	_, err = r.Client.CreateSnapshot(r.ctx, &sdk.CreateSnapshotInput{VolumeId: &id})
 	ec2test.WantCode(t, err, "Unavailable")
 	list, err := r.Client.DescribeSnapshots(r.ctx, &sdk.DescribeSnapshotsInput{Filters: []types.Filter{{Name: str("volume-id"), Values: []string{id}}}})

@@ -278,8 +278,8 @@ func (s *Service) customerKeyARN(account fsm.AccountID, id fsm.CustomerKeyID) st
 	return "arn:aws:kms:" + s.Region + ":" + string(account) + ":key/" + string(id)
 }
 
-// keyARN returns the name of the key that seals a data key, or nil for data that is not encrypted.
-func (s *Service) keyARN(account fsm.AccountID, sealed []byte) *string {
+// KeyARN returns the name of the key that seals a data key, or nil for data that is not encrypted.
+func (s *Service) KeyARN(account fsm.AccountID, sealed []byte) *string {
 	if len(sealed) == 0 {
 		return nil
 	}

@@ -72,7 +72,7 @@ func (r *keyRig) create(snapshot *string, key string) (*sdk.CreateVolumeOutput, 
 }
 
 func (r *keyRig) dataKey(volume *string) (key []byte, err error) {
-	x := r.record(*volume)
+	x := r.VolumeRecord(*volume)
 	r.View(func(v *fsm.View) { key, err = r.keys.Open(v, x.Account, fsm.VolumeKeyUse(x.Lineage), x.Key) })
 	return key, err
 }
@@ -100,7 +100,7 @@ func TestAKeyOfKMSSealsAVolumeAndWhatIsMadeOfIt(t *testing.T) {
 		key, shown string
 	}{
 		{snap.SnapshotId, "", firstARN}, {snap.SnapshotId, string(first), firstARN}, {snap.SnapshotId, secondARN, secondARN},
-		{copied.SnapshotId, "", secondARN}, {snap.SnapshotId, defaultKey, *r.service.keyARN(ec2test.AliceID, []byte{1})},
+		{copied.SnapshotId, "", secondARN}, {snap.SnapshotId, defaultKey, *r.service.KeyARN(ec2test.AliceID, []byte{1})},
 	} {
 		clone, err := r.create(x.from, x.key)
 		r.ok(err)
@@ -119,7 +119,7 @@ func TestAKeyOfKMSSealsAVolumeAndWhatIsMadeOfIt(t *testing.T) {
 	_, err = r.create(snap.SnapshotId, secondARN)
 	ec2test.WantCode(t, err, "CustomerKeyHasBeenRevoked")
 	for _, id := range survivors {
-		r.opens(r.record(*id))
+		r.opens(r.VolumeRecord(*id))
 	}
 	r.View(func(v *fsm.View) {
 		if trouble := r.keys.Trouble(v); len(trouble) > 0 {
@@ -136,14 +136,14 @@ func TestWhoCannotUseTheKeyDoesNotGetAtTheData(t *testing.T) {
 	snap, err := r.Client.CreateSnapshot(r.ctx, &sdk.CreateSnapshotInput{VolumeId: made.VolumeId})
 	r.ok(err)
 	launch := &sdk.RunInstancesInput{
-		ImageId: str(r.image()), InstanceType: types.InstanceTypeT2Nano, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
+		ImageId: str(r.Image()), InstanceType: types.InstanceTypeT2Nano, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
 		Placement:           &types.Placement{AvailabilityZone: str(storageZone)},
 		BlockDeviceMappings: []types.BlockDeviceMapping{{DeviceName: str("/dev/sdf"), Ebs: &types.EbsBlockDevice{SnapshotId: snap.SnapshotId}}},
 	}
 	launched, err := r.Client.RunInstances(r.ctx, launch)
 	r.ok(err)
 	instance := *launched.Instances[0].InstanceId
-	r.observe(instance, fsm.InstanceRunning)
+	r.Observe(instance, fsm.InstanceRunning)
 	r.stop(instance)
 	launch.ClientToken = nil // the SDK has written one into the request
 	requests := []func() error{
@@ -169,11 +169,11 @@ func TestWhoCannotUseTheKeyDoesNotGetAtTheData(t *testing.T) {
 		}
 		_, err := r.create(nil, arn)
 		ec2test.WantCode(t, err, code)
-		_, err = r.ebs.GetSnapshotBlock(r.ctx, &ebssdk.GetSnapshotBlockInput{
-			SnapshotId: snap.SnapshotId, BlockIndex: aws.Int32(0), BlockToken: str(blockToken(fsm.SnapshotID(*snap.SnapshotId), 0)),
+		_, err = r.EBS.GetSnapshotBlock(r.ctx, &ebssdk.GetSnapshotBlockInput{
+			SnapshotId: snap.SnapshotId, BlockIndex: aws.Int32(0), BlockToken: r.firstBlockToken(*snap.SnapshotId),
 		})
 		ec2test.WantCode(t, err, "ValidationException")
-		_, err = r.ebs.StartSnapshot(r.ctx, &ebssdk.StartSnapshotInput{VolumeSize: aws.Int64(1), ParentSnapshotId: snap.SnapshotId})
+		_, err = r.EBS.StartSnapshot(r.ctx, &ebssdk.StartSnapshotInput{VolumeSize: aws.Int64(1), ParentSnapshotId: snap.SnapshotId})
 		ec2test.WantCode(t, err, "ValidationException")
 	}
 	r.denied = []string{kmsOpen, kmsSeal}
@@ -181,7 +181,7 @@ func TestWhoCannotUseTheKeyDoesNotGetAtTheData(t *testing.T) {
 	r.denied = nil
 	r.disable(id, true)
 	refused("CustomerKeyHasBeenRevoked")
-	r.opens(r.record(*made.VolumeId)) // a node that starts again still serves it
+	r.opens(r.VolumeRecord(*made.VolumeId)) // a node that starts again still serves it
 	r.disable(id, false)
 	for _, request := range requests {
 		r.ok(request())
@@ -204,7 +204,7 @@ func TestAnAccountChoosesTheKeyOfItsNewVolumes(t *testing.T) {
 	r.ok(err)
 	made, err := r.create(nil, "")
 	r.ok(err)
-	if *told.KmsKeyId != arn || *made.KmsKeyId != arn || len(r.record(r.volume(1)).Key) > 0 {
+	if *told.KmsKeyId != arn || *made.KmsKeyId != arn || len(r.VolumeRecord(r.volume(1)).Key) > 0 {
 		t.Errorf("the default is %s, and a volume has %s", *told.KmsKeyId, *made.KmsKeyId)
 	}
 	_, err = r.Client.ResetEbsDefaultKmsKeyId(r.ctx, &sdk.ResetEbsDefaultKmsKeyIdInput{})
@@ -214,4 +214,11 @@ func TestAnAccountChoosesTheKeyOfItsNewVolumes(t *testing.T) {
 	if *made.KmsKeyId == arn {
 		t.Error("a volume still gets the key")
 	}
+}
+
+func (r *storageRig) firstBlockToken(snapshot string) *string {
+	r.ok(r.Storage.WriteBuilder(r.ctx, fsm.SnapshotID(snapshot), []byte{1}, 0)) // only allocated blocks are listed
+	out, err := r.EBS.ListSnapshotBlocks(r.ctx, &ebssdk.ListSnapshotBlocksInput{SnapshotId: &snapshot})
+	r.ok(err)
+	return out.Blocks[0].BlockToken
 }

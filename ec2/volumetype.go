@@ -7,6 +7,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/ec2/blockdevice"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 )
 
@@ -80,16 +81,16 @@ func checkThroughput(x *fsm.Volume, given bool, t blockdevice.Type) error {
 const fewNodes = 3
 
 // placeVolume gives a new volume those of the nodes that keep copies of its log; first is one of them if it can.
-func (s *Service) placeVolume(keepers []keeper, x *fsm.Volume, first fsm.NodeID) error {
+func (s *Service) placeVolume(replicaHosts []scheduler.ReplicaHost, x *fsm.Volume, first fsm.NodeID) error {
 	n := s.cfg.Replicas
 	if n == 0 {
 		n = fewNodes
 	}
-	if len(keepers) == 0 {
+	if len(replicaHosts) == 0 {
 		return base.Bad("Unsupported", "No node stores volumes. An operator adds one with the capability ebs.")
 	}
 	var alive int
-	x.Replicas, alive = logNodes(keepers, x.ID, first, n)
+	x.Replicas, alive = scheduler.PlaceReplicas(replicaHosts, x.ID, first, n)
 	if alive == 0 || 2*alive <= len(x.Replicas) {
 		return protocol.Errorf(500, "InsufficientVolumeCapacity",
 			"Too few of the cluster's nodes that keep volumes are reachable: %d of the %d that a volume needs. Try again; an operator sees more with hive status.",

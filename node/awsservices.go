@@ -26,7 +26,9 @@ import (
 	"hive/awsd/auth/access"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
+	"hive/ebs"
 	"hive/ec2"
+	"hive/ec2/vmimport"
 	"hive/internal/reconcile"
 	"hive/s3"
 	"hive/s3/batch"
@@ -36,8 +38,10 @@ import (
 	"hive/service/cloudwatch"
 	"hive/service/cloudwatch/points"
 	"hive/service/dlm"
+	"hive/service/ebsdirect"
 	"hive/service/elb"
 	"hive/service/iam"
+	"hive/service/instanceconnect"
 	"hive/service/kms"
 	"hive/service/rbin"
 	"hive/service/route53"
@@ -63,7 +67,8 @@ type platform struct {
 	objects *s3.Service
 	jobs    *batch.Service
 	compute *ec2.Service
-	direct  *ec2.Direct
+	imports *vmimport.Manager
+	blocks  ebsdirect.Blocks
 	points  *points.Store
 	notify  *notifications
 
@@ -76,7 +81,10 @@ type platform struct {
 func (p platform) services(extra []func(service.Env) Service) []Service {
 	env, scheduled := p.env, p.env
 	scheduled.Leads = p.runsSchedules
-	compute := p.who.client(ec2api.API(), ec2api.Bind(p.compute))
+	compute := p.who.client(ec2api.API(), ec2api.Bind(struct {
+		*ec2.Service
+		*vmimport.Manager
+	}{p.compute, p.imports}))
 
 	keys := kms.New(kms.Config{Env: env, ReadPolicy: access.ReadKeyPolicy, MayPutPolicy: p.who.mayPutKeyPolicy})
 	balancing := elb.New(elb.Config{Env: env, Network: p.compute})
@@ -92,8 +100,8 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		p.s3(),
 		Register(iamapi.API(), iamapi.Bind(p.who.users)),
 		Register(stsapi.API(), stsapi.Bind(p.who.tokens)),
-		Register(ec2api.API(), compute.Handlers),
-		Register(ebsapi.API(), ebsapi.Bind(p.direct)),
+		Register(ec2api.API(), compute.Handlers, p.imports.Controllers()...),
+		Register(ebsapi.API(), ebsapi.Bind(ebsdirect.New(p.compute.Core, p.compute, p.blocks))),
 		Register(route53api.API(), route53api.Bind(route53.New(env))),
 		Register(cloudtrailapi.API(), cloudtrailapi.Bind(p.trail)),
 		Register(ssmapi.API(), ssmapi.Bind(ssm.New(ssm.Config{Env: env, MayUseKey: p.who.mayUseKey("ssm")}))),
@@ -103,7 +111,7 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Register(dlmapi.API(), dlmapi.Bind(lifecycle), lifecycle.Controller()),
 		Register(elbapi.API(), elbapi.Bind(balancing), balancing.Controller()),
 		Register(rbinapi.API(), rbinapi.Bind(rbin.New(env))),
-		Register(instanceconnectapi.API(), instanceconnectapi.Bind(ec2.NewInstanceConnect(p.compute))),
+		Register(instanceconnectapi.API(), instanceconnectapi.Bind(instanceconnect.New(env))),
 		Register(taggingapi.API(), taggingapi.Bind(ec2.NewTagging(p.compute, p.who.users))),
 	}
 	for _, build := range extra {
@@ -137,14 +145,15 @@ func (p platform) bucketSizes(ctx context.Context, report func(string, string, i
 }
 
 // awsServices builds the services of a running node.
-func (n *Node) awsServices(objects *s3.Service, jobs *batch.Service, compute *ec2.Service, direct *ec2.Direct) []Service {
+func (n *Node) awsServices(objects *s3.Service, jobs *batch.Service, compute *ec2.Service, volumes *ebs.Manager) []Service {
 	return platform{
 		env: service.Env{
 			Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader,
 			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
 			Sealer: n.box, Keys: n.keys, Assume: n.who.tokens.AsService, LinkRole: n.who.users.EnsureLinkedRole,
 		},
-		who: n.who, trail: n.trail, objects: objects, jobs: jobs, compute: compute, direct: direct,
+		who: n.who, trail: n.trail, objects: objects, jobs: jobs, compute: compute,
+		imports: n.newImports(compute, objects, volumes), blocks: snapshotBlocks{volumes},
 		points: n.points, notify: &n.notify, runsSchedules: n.runsSchedules, leaseGrace: n.lease.Witness.Grace,
 	}.services(n.opts.Services)
 }
@@ -152,6 +161,7 @@ func (n *Node) awsServices(objects *s3.Service, jobs *batch.Service, compute *ec
 // Services lists the AWS services without a node, for their descriptions. Their handlers must not be called.
 func Services(extra ...func(service.Env) Service) []awsd.Service {
 	p := platform{who: &identity{users: iam.New(iam.Config{})}, objects: s3.New(s3.Config{}), compute: ec2.New(ec2.Config{})}
+	p.imports = vmimport.New(p.compute.Core, vmimport.Config{})
 	return endpoints(p.services(extra))
 }
 

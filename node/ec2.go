@@ -15,6 +15,8 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/ebs"
 	"hive/ec2"
+	"hive/ec2/scheduler"
+	"hive/ec2/vmimport"
 	"hive/fsm"
 	"hive/internal/uefivars"
 	"hive/internal/vfs"
@@ -24,19 +26,35 @@ import (
 	"hive/vm/image"
 )
 
-// openEC2 creates the services of the EC2 API and of the EBS direct APIs.
-func (n *Node) openEC2(volumes *ebs.Manager, objects *s3.Service) (*ec2.Service, *ec2.Direct) {
-	service := ec2.New(ec2.Config{
+// openEC2 creates the EC2 service.
+func (n *Node) openEC2(volumes *ebs.Manager) *ec2.Service {
+	return ec2.New(ec2.Config{
 		Witnesses: n.lease.Witness, Monotonic: time.Now,
 
-		Region: n.cfg.Region, Node: n.cfg.Node, Control: everywhere{hopeful{n.control}}, Nodes: n.hosts, NodesChanged: n.gossip.Changed, OtherZones: func() bool { return n.tuning.Load().OtherZones }, Storage: volumes, Keys: n.keys, Console: n.console, Screen: n.screen, Interrupt: n.interrupt, Variables: n.variables,
-		Objects: objectReader{objects}.open, Unpack: image.Unpack, ToRaw: toRaw, Store: exportStore{objects, n.cfg.Region}, Blocks: snapshotBlocks{volumes}, FromRaw: image.FromRaw, Scratch: n.dir.Path("scratch"), Room: n.scratchRoom, Leader: n.control.IsLeader,
-		Replicas: ebs.LogCopies, NodeLostAfter: nodeLostAfter, Stalled: stalledVolumes{n, volumes}.ask, Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
+		Region: n.cfg.Region, Node: n.cfg.Node, Control: everywhere{hopeful{n.control}},
+		Nodes: n.hosts, NodesChanged: n.gossip.Changed,
+		OtherZones: func() bool { return n.tuning.Load().OtherZones },
+		Storage:    volumes, Keys: n.keys, Console: n.console, Screen: n.screen,
+		Interrupt: n.interrupt, Variables: n.variables,
+		Leader:   n.control.IsLeader,
+		Replicas: ebs.LogCopies, NodeLostAfter: nodeLostAfter, Stalled: stalledVolumes{n, volumes}.ask,
+		Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
 		Dictionary: uefivars.HostDictionary, Upgraded: n.gate.Upgraded, Trace: n.trace, MayUseKey: n.who.mayUseKey("ec2"),
 		ClosedDefaultVPC: func(v *fsm.View) bool { return n.tuning.At(v).Compat.ClosedDefaultVPC },
 		InstanceIDNames:  func(v *fsm.View) bool { return n.tuning.At(v).Compat.InstanceIDNames },
 	})
-	return service, ec2.NewDirect(service, snapshotBlocks{volumes})
+}
+
+// newImports creates VM Import/Export.
+func (n *Node) newImports(compute *ec2.Service, objects *s3.Service, volumes *ebs.Manager) *vmimport.Manager {
+	return vmimport.New(compute.Core, vmimport.Config{
+		Node: n.cfg.Node, Cluster: scheduler.Cluster{Nodes: n.hosts}, Leader: n.control.IsLeader,
+		Changed: n.control.Changed, NodeLostAfter: nodeLostAfter, Monotonic: time.Now,
+		PrepareSnapshot: compute.PrepareSnapshot, Blocks: snapshotBlocks{volumes},
+		Objects: objectReader{objects}.open, Store: exportStore{objects, n.cfg.Region},
+		Unpack: image.Unpack, ToRaw: toRaw, FromRaw: image.FromRaw,
+		Scratch: n.dir.Path("scratch"), CheckSpace: n.scratchRoom,
+	})
 }
 
 // nodeLostAfter is how long gossip must report a node as dead before the cluster completes what was requested on it:
@@ -45,15 +63,15 @@ func (n *Node) openEC2(volumes *ebs.Manager, objects *s3.Service) (*ec2.Service,
 const nodeLostAfter = 15 * time.Second
 
 // hosts returns the members as gossip knows them. One that is being drained gets no new instances and no new volumes' logs.
-func (n *Node) hosts() []ec2.NodeInfo {
-	var out []ec2.NodeInfo
+func (n *Node) hosts() []scheduler.Node {
+	var out []scheduler.Node
 	for _, m := range n.gossip.Members() {
 		caps := m.Meta.Caps
 		instances, logs := n.logs.Accepts(m.Node, n.alive(m.Node))
 		caps = slices.DeleteFunc(slices.Clone(caps), func(c string) bool {
 			return c == cluster.CapEC2 && !instances || c == cluster.CapEBS && !logs
 		})
-		out = append(out, ec2.NodeInfo{
+		out = append(out, scheduler.Node{
 			ID: m.Node, Zone: m.Meta.Zone, Caps: caps, Alive: n.alive(m.Node), VCPUs: m.Meta.VCPUs, MemoryMiB: m.Meta.Guests, Archs: m.Meta.Archs,
 			TPM: m.Meta.TPM, SecureBoot: m.Meta.SecureBoot, GPUs: m.Meta.GPUs,
 			Unleased: m.Meta.Unleased, NoGuests: m.Meta.NoGuests,

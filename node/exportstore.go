@@ -12,7 +12,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/ec2"
+	"hive/ec2/vmimport"
 	"hive/fsm"
 	"hive/s3"
 )
@@ -30,11 +30,10 @@ type exportStore struct {
 }
 
 func (e exportStore) root(account fsm.AccountID) *principal.Caller {
-	id := string(account)
-	return &principal.Caller{Account: id, ARN: principal.RootARN(id), UserID: id, Root: true, Region: e.region}
+	return principal.RootOf(string(account), e.region)
 }
 
-func (e exportStore) Check(ctx context.Context, c *principal.Caller, o ec2.ObjectName) error {
+func (e exportStore) Check(ctx context.Context, c *principal.Caller, o vmimport.ObjectName) error {
 	in := &awss3.GetBucketLocationInput{Bucket: &o.Bucket, ExpectedBucketOwner: &c.Account}
 	if _, err := e.GetBucketLocation(ctx, c, in); err != nil {
 		return err
@@ -42,7 +41,7 @@ func (e exportStore) Check(ctx context.Context, c *principal.Caller, o ec2.Objec
 	return e.MayEncrypt(ctx, c, fsm.BucketName(o.Bucket), o.Key)
 }
 
-func (e exportStore) Has(ctx context.Context, o ec2.ObjectName) (bool, error) {
+func (e exportStore) Has(ctx context.Context, o vmimport.ObjectName) (bool, error) {
 	_, err := e.HeadObject(ctx, e.root(o.Account), &awss3.HeadObjectInput{Bucket: &o.Bucket, Key: &o.Key, ExpectedBucketOwner: aws.String(string(o.Account))})
 	if isAbsent(err) {
 		return false, nil
@@ -56,7 +55,7 @@ func isAbsent(err error) bool {
 	return errors.As(err, &refused) && refused.Status == http.StatusNotFound
 }
 
-func (e exportStore) Write(ctx context.Context, o ec2.ObjectName, file io.ReaderAt, size int64, told func(done int64) error) error {
+func (e exportStore) Write(ctx context.Context, o vmimport.ObjectName, file io.ReaderAt, size int64, told func(done int64) error) error {
 	caller, owner := e.root(o.Account), aws.String(string(o.Account))
 	begun, err := e.CreateMultipartUpload(ctx, caller, &awss3.CreateMultipartUploadInput{Bucket: &o.Bucket, Key: &o.Key, ExpectedBucketOwner: owner})
 	if err != nil {
@@ -87,7 +86,7 @@ func (e exportStore) Write(ctx context.Context, o ec2.ObjectName, file io.Reader
 	return err
 }
 
-func (e exportStore) Abandon(ctx context.Context, o ec2.ObjectName) error {
+func (e exportStore) Abandon(ctx context.Context, o vmimport.ObjectName) error {
 	caller, owner := e.root(o.Account), aws.String(string(o.Account))
 	left, err := e.ListMultipartUploads(ctx, caller, &awss3.ListMultipartUploadsInput{Bucket: &o.Bucket, Prefix: &o.Key, ExpectedBucketOwner: owner})
 	if isAbsent(err) {

@@ -91,12 +91,12 @@ func (n *Node) runServices(ctx context.Context, workers func(*serviceSet) []work
 	if err != nil {
 		return errors.Join(err, closeAll(listeners), store.Close())
 	}
-	compute, direct := n.openEC2(volumes, s3service)
+	compute := n.openEC2(volumes)
 	n.compute.Store(compute)
 	n.objects.Store(s3service)
 	logs := n.accessLogs()
 	jobs := n.batchJobs(s3service)
-	registered := n.awsServices(s3service, jobs, compute, direct)
+	registered := n.awsServices(s3service, jobs, compute, volumes)
 	front := n.frontDoor(endpoints(registered), logs)
 	if err := n.openInstances(volumes, compute, front); err != nil {
 		return errors.Join(err, closeAll(listeners), store.Close())

@@ -31,7 +31,7 @@ var rooms = []struct {
 	{"service/cloudtrail", []string{"cloudtrail"}},
 	{"service/route53", []string{"route53"}},
 	{"ec2/resourcegroups.go", []string{"tagging"}},
-	{"ec2/instanceconnect.go", []string{"ec2-instance-connect"}},
+	{"service/instanceconnect", []string{"ec2-instance-connect"}},
 	{"ec2", []string{"ec2", "ebs"}},
 	{"s3", []string{"s3"}},
 	{"service/ssm", []string{"ssm"}},

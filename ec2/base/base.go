@@ -1,10 +1,11 @@
 // Package base has the parts that all operations of EC2 share: the forms of ids, the words and codes of errors, tags, values of
-// filters, and a Core with the state, the clock, random ids and the log. It has no operations and reads no records.
+// filters, and a Core with the state, the clock, random ids and the log. It has no operations.
 package base
 
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -134,3 +135,19 @@ func (x *Core) ARNOf(owner fsm.AccountID, resource string) string {
 
 // ZoneID returns the id that AWS gives a zone beside its name.
 func (x *Core) ZoneID(zone string) string { return fsm.ZoneID(x.Region, zone) }
+
+// ProposeAll proposes the commands that a controller derives from the local state.
+func (x *Core) ProposeAll(ctx context.Context, decide func(*fsm.View) []fsm.Command) error {
+	var cmds []fsm.Command
+	err := x.Control.View(func(v *fsm.View) error {
+		cmds = decide(v)
+		return nil
+	})
+	for _, cmd := range cmds {
+		// The state has changed meanwhile: the next pass sees that.
+		if e := x.Control.Propose(ctx, cmd); !errors.Is(e, fsm.ErrConflict) && !errors.Is(e, fsm.ErrInvalid) && !errors.Is(e, fsm.ErrNotFound) {
+			err = errors.Join(err, e)
+		}
+	}
+	return err
+}

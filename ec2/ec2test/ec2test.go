@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
+	ebssdk "github.com/aws/aws-sdk-go-v2/service/ebs"
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/smithy-go"
 
@@ -25,6 +26,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/catalogue/cataloguetest"
 	"hive/awsd/protocol"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 	"hive/fsm/fsmtest"
 	"hive/service"
@@ -74,6 +76,13 @@ type Rig struct {
 	Client *sdk.Client // alice's
 	Bob    *sdk.Client
 
+	EBS, BobEBS *ebssdk.Client // see ServeEBS
+	Storage     *Storage
+	AMI         string // that RunOn launches
+
+	NodesMu sync.Mutex       // guards Nodes
+	Nodes   []scheduler.Node // with 8 vCPUs and 8 GiB each
+
 	mu    sync.Mutex // guards clock
 	clock time.Time
 }
@@ -86,7 +95,11 @@ func Members() []fsm.Member {
 // New returns a Rig without a service.
 func New(t testing.TB) *Rig {
 	r := &Rig{T: t, Group: fsmtest.New(t, fsm.Control), clock: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)}
-	all := Members()
+	r.Storage = &Storage{Control: r.Group, Blocks: map[fsm.SnapshotID]map[int64][]byte{}}
+	all, caps := Members(), []string{scheduler.CapEC2, scheduler.CapEBS}
+	for _, m := range all {
+		r.Nodes = append(r.Nodes, scheduler.Node{ID: m.ID, Zone: m.Zone, Caps: caps, Alive: true, VCPUs: 8, MemoryMiB: 8192})
+	}
 	r.Must(&fsm.InitCluster{
 		Cluster: fsm.Cluster{ID: "c-00000001", Region: Region, TargetSize: 3},
 		Member:  all[0], Token: fsm.Token{ID: "t", UsesLeft: 9, Expires: 1 << 40},

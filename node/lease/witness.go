@@ -16,7 +16,7 @@ import (
 	"hive/node/peer"
 )
 
-// Witness extends the leases of other nodes' guests, from its local state. It implements ec2.Witnesses.
+// Witness extends the leases of other nodes' guests, from its local state. It implements failover.Witnesses.
 type Witness struct {
 	cfg Config
 	// current is set by this process's first strong read. Until then, the state may be older than one from which an
@@ -76,7 +76,7 @@ func (w *Witness) answer(out http.ResponseWriter, read func(*fsm.View) any) {
 	httpjson.Write(out, w.cfg.Log, answer)
 }
 
-// Heard implements ec2.Witnesses.
+// Heard implements failover.Witnesses.
 func (w *Witness) Heard(node fsm.NodeID) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -84,13 +84,13 @@ func (w *Witness) Heard(node fsm.NodeID) bool {
 	return ok && time.Since(at) < fsm.LeaseTime
 }
 
-// Applied implements ec2.Witnesses.
+// Applied implements failover.Witnesses.
 func (w *Witness) Applied(ctx context.Context, witness, node fsm.NodeID) (rev uint64, err error) {
 	err = httpjson.Get(ctx, w.cfg.Client, "https://"+string(witness)+"/leases/"+string(node), &rev)
 	return rev, err
 }
 
-// Grace implements ec2.Witnesses.
+// Grace implements failover.Witnesses.
 func (w *Witness) Grace() time.Duration {
 	return cmp.Or(w.cfg.Tuning().RestartAfter, cluster.DefaultRestartAfter)
 }

@@ -17,6 +17,7 @@ import (
 	"hive/awsd/catalogue/cataloguetest"
 	"hive/ec2"
 	"hive/ec2/ec2test"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 	"hive/service/iam/actions"
 )
@@ -34,14 +35,13 @@ type rig struct {
 func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{Rig: ec2test.New(t)}
-	var nodes []ec2.NodeInfo
+	var nodes []scheduler.Node
 	for _, m := range ec2test.Members() {
-		nodes = append(nodes, ec2.NodeInfo{ID: m.ID, Zone: m.Zone, Caps: []string{ec2.CapEC2, ec2.CapEBS}, Alive: true, VCPUs: 8, MemoryMiB: 8192})
+		nodes = append(nodes, scheduler.Node{ID: m.ID, Zone: m.Zone, Caps: []string{scheduler.CapEC2, scheduler.CapEBS}, Alive: true, VCPUs: 8, MemoryMiB: 8192})
 	}
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
 	compute := ec2.New(ec2.Config{
-		Region: ec2test.Region, Node: "n-node1", Control: r.Group, Nodes: func() []ec2.NodeInfo { return nodes }, Leader: func() bool { return true }, Replicas: 3, Clock: r.Now, Rand: ec2test.Random(), Log: log,
-		Scratch: t.TempDir(),
+		Region: ec2test.Region, Node: "n-node1", Control: r.Group, Nodes: func() []scheduler.Node { return nodes }, Leader: func() bool { return true }, Replicas: 3, Clock: r.Now, Rand: ec2test.Random(), Log: log,
 	})
 	r.elb = New(Config{Env: r.Env(), Network: compute})
 	r.Serve(compute)

@@ -9,15 +9,16 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/ec2"
 	"hive/ec2/ec2test"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 	"hive/net/vpc"
 	"hive/service/kms/keystore"
 )
 
 // hosts are the nodes for instances: one in each zone, with capacity for a few.
-var hosts = []ec2.NodeInfo{
-	{ID: "n-a", Zone: region + "a", Caps: []string{ec2.CapEC2, ec2.CapEBS}, Alive: true, VCPUs: 16, MemoryMiB: 16 << 10},
-	{ID: "n-b", Zone: region + "b", Caps: []string{ec2.CapEC2, ec2.CapEBS}, Alive: true, VCPUs: 16, MemoryMiB: 16 << 10},
+var hosts = []scheduler.Node{
+	{ID: "n-a", Zone: region + "a", Caps: []string{scheduler.CapEC2, scheduler.CapEBS}, Alive: true, VCPUs: 16, MemoryMiB: 16 << 10},
+	{ID: "n-b", Zone: region + "b", Caps: []string{scheduler.CapEC2, scheduler.CapEBS}, Alive: true, VCPUs: 16, MemoryMiB: 16 << 10},
 }
 
 // compute returns an EC2 service without agents, so its instances stay pending.
@@ -25,8 +26,8 @@ func (p *inProcess) compute() *ec2.Service {
 	return ec2.New(ec2.Config{
 		Keys:      keystore.New(keystore.Config{Group: p.group, Sealer: p.box, Clock: p.clock, Rand: rand.Reader}),
 		MayUseKey: func(context.Context, *principal.Caller, principal.KeyUse) (bool, error) { return true, nil },
-		Region:    region, Node: hosts[0].ID, Control: p.group, Nodes: func() []ec2.NodeInfo { return hosts }, Leader: func() bool { return true },
-		Replicas: 1, Scratch: p.t.TempDir(), Clock: p.clock, Rand: ec2test.Random(), Log: slog.New(slog.DiscardHandler),
+		Region:    region, Node: hosts[0].ID, Control: p.group, Nodes: func() []scheduler.Node { return hosts }, Leader: func() bool { return true },
+		Replicas: 1, Clock: p.clock, Rand: ec2test.Random(), Log: slog.New(slog.DiscardHandler),
 		Trace: func(v *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error) {
 			ends := map[fsm.NodeID]vpc.Underlay{}
 			for i, n := range hosts {

@@ -16,6 +16,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/ec2"
 	"hive/ec2/ec2test"
+	"hive/ec2/scheduler"
 	"hive/fsm"
 	"hive/fsm/fsmtest"
 )
@@ -28,7 +29,7 @@ type cluster struct {
 	t       testing.TB
 	group   *timed
 	service *ec2.Service
-	nodes   []ec2.NodeInfo
+	nodes   []scheduler.Node
 	images  []string // of x86_64 and of arm64
 }
 
@@ -36,8 +37,8 @@ func newCluster(t testing.TB, nodes int) *cluster {
 	c := &cluster{t: t, group: &timed{Group: fsmtest.New(t, fsm.Control)}, images: []string{"ami-0123456789abcdef0", "ami-0123456789abcdef1"}}
 	for i := range nodes {
 		size := []int{128, 256, 512}[i%3]
-		n := ec2.NodeInfo{
-			ID: fsm.NodeID(fmt.Sprintf("n-node%d", i)), Zone: fmt.Sprintf("%s%c", ec2test.Region, 'a'+i/3%3), Caps: []string{ec2.CapEC2, ec2.CapEBS}, Alive: true,
+		n := scheduler.Node{
+			ID: fsm.NodeID(fmt.Sprintf("n-node%d", i)), Zone: fmt.Sprintf("%s%c", ec2test.Region, 'a'+i/3%3), Caps: []string{scheduler.CapEC2, scheduler.CapEBS}, Alive: true,
 			VCPUs: size, MemoryMiB: int64(size) << 12,
 		}
 		if i%10 == 9 {
@@ -69,8 +70,8 @@ func newCluster(t testing.TB, nodes int) *cluster {
 		)
 	}
 	c.service = ec2.New(ec2.Config{
-		Region: ec2test.Region, Node: c.nodes[0].ID, Control: c.group, Nodes: func() []ec2.NodeInfo { return c.nodes }, Leader: func() bool { return true },
-		Replicas: 3, Clock: time.Now, Rand: ec2test.Random(), Log: slog.New(slog.DiscardHandler), Scratch: t.TempDir(),
+		Region: ec2test.Region, Node: c.nodes[0].ID, Control: c.group, Nodes: func() []scheduler.Node { return c.nodes }, Leader: func() bool { return true },
+		Replicas: 3, Clock: time.Now, Rand: ec2test.Random(), Log: slog.New(slog.DiscardHandler),
 	})
 	return c
 }
@@ -145,7 +146,7 @@ func (c *cluster) fill(n, each int) (made int) {
 // check fails the test if an instance is where it must not be, or if a node has more than it can hold.
 func (c *cluster) check() (instances int) {
 	c.t.Helper()
-	nodes := map[fsm.NodeID]ec2.NodeInfo{}
+	nodes := map[fsm.NodeID]scheduler.Node{}
 	for _, n := range c.nodes {
 		nodes[n.ID] = n
 	}

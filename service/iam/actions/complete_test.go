@@ -35,9 +35,11 @@ import (
 	"hive/service/autoscaling"
 	"hive/service/cloudtrail"
 	"hive/service/dlm"
+	"hive/service/ebsdirect"
 	"hive/service/elb"
 	"hive/service/iam"
 	"hive/service/iam/actions"
+	"hive/service/instanceconnect"
 	"hive/service/kms"
 	"hive/service/rbin"
 	"hive/service/route53"
@@ -56,7 +58,7 @@ func models() map[string]struct {
 	}
 	return map[string]model{
 		"ec2":                  {ec2api.Every(), ec2api.Bind(&ec2.Service{})},
-		"ebs":                  {ebsapi.Every(), ebsapi.Bind(&ec2.Direct{})},
+		"ebs":                  {ebsapi.Every(), ebsapi.Bind(&ebsdirect.Service{})},
 		"s3":                   {s3api.Every(), s3api.Bind(&s3.Service{})},
 		"iam":                  {iamapi.Every(), iamapi.Bind(&iam.Service{})},
 		"sts":                  {stsapi.Every(), stsapi.Bind(&sts.Service{})},
@@ -67,7 +69,7 @@ func models() map[string]struct {
 		"autoscaling":          {autoscalingapi.Every(), autoscalingapi.Bind(&autoscaling.Service{})},
 		"dlm":                  {dlmapi.Every(), dlmapi.Bind(&dlm.Service{})},
 		"rbin":                 {rbinapi.Every(), rbinapi.Bind(&rbin.Service{})},
-		"ec2-instance-connect": {instanceconnectapi.Every(), instanceconnectapi.Bind(&ec2.InstanceConnect{})},
+		"ec2-instance-connect": {instanceconnectapi.Every(), instanceconnectapi.Bind(&instanceconnect.Service{})},
 		"cloudtrail":           {cloudtrailapi.Every(), cloudtrailapi.Bind(&cloudtrail.Trail{})},
 		"elasticloadbalancing": {elbapi.Every(), elbapi.Bind(&elb.Service{})},
 	}

@@ -1,0 +1,58 @@
+package scheduler
+
+import (
+	"slices"
+
+	"hive/fsm"
+)
+
+// CapEC2 is the capability of nodes that run instances.
+const CapEC2 = "ec2"
+
+// CapEBS is the capability of nodes that keep volumes' logs.
+const CapEBS = "ebs"
+
+// Node is what gossip tells of a member.
+type Node struct {
+	ID         fsm.NodeID
+	Zone       string
+	Caps       []string
+	Alive      bool
+	Unleased   bool           // it cannot renew its lease
+	NoGuests   string         // why it runs no instances in spite of its capabilities
+	VCPUs      int            // allocatable
+	MemoryMiB  int64          // allocatable
+	Archs      []string       // of instances; empty means x86_64 only
+	TPM        bool           // it can emulate one
+	SecureBoot []string       // architectures for which it has such firmware
+	GPUs       map[string]int // by instance family
+}
+
+// Schedulable reports whether instances can start on the node.
+func (n Node) Schedulable() bool {
+	return n.Alive && n.NoGuests == "" && slices.Contains(n.Caps, CapEC2)
+}
+
+// Supports reports whether the node runs instances of an architecture.
+func (n Node) Supports(arch string) bool {
+	if len(n.Archs) == 0 {
+		return arch == "x86_64"
+	}
+	return slices.Contains(n.Archs, arch)
+}
+
+// Healthy reports whether the node is alive and holds its lease.
+func (n Node) Healthy(v *fsm.View) bool { return n.Alive && !n.Unleased && !fsm.IsAbsent(v, n.ID) }
+
+// Lacks returns the missing feature that keeps the node from running the instance, as a predicate of the node, or "".
+func (n Node) Lacks(want Request) string {
+	switch {
+	case want.tpm && !n.TPM:
+		return "has no swtpm for the instance's TPM (install it there, and start the daemon again)"
+	case want.secure && !slices.Contains(n.SecureBoot, want.Arch):
+		return "has no firmware with Secure Boot (hive doctor on that node names the package)"
+	case want.gpus.of(n) < want.gpus.count:
+		return want.gpus.missing(n)
+	}
+	return ""
+}
