@@ -44,7 +44,7 @@ func (x *exchange) answerCall(r *http.Request) error {
 	known := x.chooseByName(service)
 	x.setID()
 	if !known || r.Method != http.MethodPost {
-		return protocol.Errorf(http.StatusNotFound, "UnknownOperationException", "There is no operation at this method and path.")
+		return protocol.Errorf(http.StatusNotFound, "UnknownOperationException", "No operation matches this method and path.")
 	}
 	if err := x.Ready(); err != nil {
 		return x.service.API.Service.Unavailable

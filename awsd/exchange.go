@@ -104,7 +104,7 @@ func (x *exchange) trace(r *metrics.Request) {
 	}
 	var err error
 	if r.Status >= 500 || r.Status == 0 {
-		err = errors.New(cmp.Or(x.code, "the connection was cut"))
+		err = errors.New(cmp.Or(x.code, "the connection was interrupted"))
 	}
 	x.span.End(err)
 }
@@ -128,7 +128,7 @@ func (f *front) begin(w http.ResponseWriter, r *http.Request) *exchange {
 	}
 	x.remote, x.tls = remoteIP(r), tlsOf(r)
 	if _, err := io.ReadFull(f.Rand, x.random[:]); err != nil {
-		x.fault = fmt.Errorf("making a request id: %w", err)
+		x.fault = fmt.Errorf("generate a request ID: %w", err)
 	}
 	x.asks = strings.EqualFold(r.Header.Get("Expect"), "100-continue")
 	x.answer.continues = x.asks && r.ContentLength == 0 && r.ProtoAtLeast(1, 1)

@@ -86,7 +86,7 @@ func (p *postPolicy) add(raw json.RawMessage) error {
 		return errPolicy("Invalid Policy: Invalid Condition: " + string(raw))
 	}
 	if len(parts) != 3 {
-		return errPolicy("Invalid Policy: Invalid Condition: a condition has three elements: " + string(raw))
+		return errPolicy("Invalid Policy: Invalid Condition: a condition must have three elements: " + string(raw))
 	}
 	operator, _ := parts[0].(string)
 	operator = strings.ToLower(operator)

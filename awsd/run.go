@@ -84,7 +84,7 @@ func drain(base context.Context, server *http.Server, long time.Duration, cut co
 		return nil
 	}
 	cut()
-	return errors.Join(fmt.Errorf("awsd: requests were cut off after %v: %w", long, err), server.Close())
+	return errors.Join(fmt.Errorf("awsd: requests were aborted after %v: %w", long, err), server.Close())
 }
 
 // serverTLS returns c restricted to HTTP/1.1, which S3 clients use.

@@ -304,6 +304,6 @@ func (x *exchange) linger() {
 
 func (x *exchange) readRest() {
 	if _, err := io.CopyN(io.Discard, x.wire, maxFinish); err != nil && !errors.Is(err, io.EOF) {
-		x.Log.Debug("the rest of a refused request did not come", "request", x.id, "err", err) // the answer may still reach it
+		x.Log.Debug("cannot drain the body of a rejected request", "request", x.id, "err", err) // the answer may still reach it
 	}
 }

@@ -63,7 +63,7 @@ func (v *volume) checkpoint(ctx context.Context) (more bool, err error) {
 	v.install(v.prepared)
 	v.prepared = nil
 	if err := v.cut(ctx); err != nil { // after an error the next checkpoint cuts again
-		v.slog.Warn("log is not cut yet", "cause", err)
+		v.slog.Warn("cannot truncate the volume log yet", "cause", err)
 	}
 	return v.pending(), nil
 }
@@ -217,7 +217,7 @@ func (v *volume) release(ctx context.Context) error {
 		return err
 	}
 	if left {
-		return fmt.Errorf("volume %s was changed while it was given up", v.id)
+		return fmt.Errorf("volume %s was modified while being released", v.id)
 	}
 	return v.refused(v.cfg.Control.Propose(ctx, &fsm.CheckpointVolume{ID: v.id, Generation: v.generation, Map: at, Release: true}))
 }
@@ -259,7 +259,7 @@ func (w *mapWriter) discard(ctx context.Context) {
 	defer cancel()
 	for i, row := range w.rows {
 		if _, err := w.v.cfg.Blobs.Delete(ctx, row.Ref); err != nil {
-			w.v.slog.Info("chunks of a failed checkpoint stay until garbage collection", "chunks", len(w.rows)-i, "cause", err)
+			w.v.slog.Info("cannot delete the chunks of a failed checkpoint; leaving them for garbage collection", "chunks", len(w.rows)-i, "cause", err)
 			return
 		}
 	}

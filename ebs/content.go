@@ -227,7 +227,7 @@ func (c *content) read(ctx context.Context, r *root, key *sectors, dst []byte, s
 		some := p.ranges(from, to, base, int64(index)*pageSector)
 		if e.sealed {
 			if key == nil {
-				return fmt.Errorf("page %d is encrypted, and its reader has no key: %w", index, errMap)
+				return fmt.Errorf("page %d is encrypted, but no key was provided: %w", index, errMap)
 			}
 			for _, x := range some {
 				x.key = key

@@ -35,11 +35,11 @@ var (
 	// ErrNotFound means that there is no such volume or snapshot.
 	ErrNotFound = errors.New("no such volume or snapshot")
 	// ErrState means that the snapshot is not in the right state: it is completed already, or not yet.
-	ErrState = errors.New("the snapshot is in another state")
+	ErrState = errors.New("incorrect snapshot state")
 	// ErrInvalid means an id, a range or an alignment that no volume can have.
-	ErrInvalid = errors.New("invalid request to a volume")
+	ErrInvalid = errors.New("invalid volume request")
 	// ErrUnavailable means that the node which could answer does not answer now. A later attempt may succeed.
-	ErrUnavailable = errors.New("the volume cannot be reached now")
+	ErrUnavailable = errors.New("the volume is temporarily unavailable")
 	// ErrClosed means that the volume or the manager has been closed.
 	ErrClosed = errors.New("the volume is closed")
 )
@@ -109,7 +109,7 @@ type Config struct {
 func (c *Config) setDefaults() error {
 	if c.Node == "" || c.Dir == "" || c.RunDir == "" || c.FS == nil || c.Control == nil || len(c.Index) == 0 || c.Blobs == nil ||
 		c.Client == nil || c.Dial == nil || c.Clock == nil || c.Log == nil {
-		return errors.New("ebs: Config lacks a part that has no default")
+		return errors.New("ebs: Config is missing a required field")
 	}
 	if c.Alive == nil {
 		c.Alive = func(fsm.NodeID) bool { return true }

@@ -29,7 +29,7 @@ func (m *Manager) openKey(account fsm.AccountID, lineage string, sealed []byte) 
 		return nil, err
 	}
 	if len(key) != fsm.VolumeKeySize {
-		return nil, fmt.Errorf("data key of %d bytes, not %d", len(key), fsm.VolumeKeySize)
+		return nil, fmt.Errorf("data key is %d bytes, expected %d", len(key), fsm.VolumeKeySize)
 	}
 	return newSectors(key)
 }

@@ -58,7 +58,7 @@ func (m *Manager) newExport(v *volume) (*export, error) {
 			v.slog.Error("export ended", "cause", err)
 		}
 		if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
-			v.slog.Warn("the socket is left", "cause", err)
+			v.slog.Warn("cannot remove socket", "cause", err)
 		}
 	})
 	return e, nil

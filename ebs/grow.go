@@ -33,12 +33,12 @@ func (m *Manager) fit(ctx context.Context, o *opened) error {
 	}
 	for _, id := range smaller {
 		if err := o.v.freeze(ctx, id); err != nil {
-			return fmt.Errorf("snapshot %s of %s before it grows: %w", id, o.v.id, err)
+			return fmt.Errorf("snapshot %s of %s before resizing: %w", id, o.v.id, err)
 		}
 	}
 	if size > o.v.size.Load() {
 		o.v.size.Store(size)
-		o.v.slog.Info("volume has grown", "bytes", size)
+		o.v.slog.Info("volume resized", "bytes", size)
 		m.sizeCache()
 	}
 	if o.export != nil {

@@ -88,7 +88,7 @@ func (m *Manager) serveHTTP(w http.ResponseWriter, r *http.Request) {
 func (m *Manager) serveHealth(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/json")
 	if err := json.NewEncoder(w).Encode(m.Health()); err != nil {
-		m.cfg.Log.Debug("telling another node of the volumes' health", "err", err)
+		m.cfg.Log.Debug("cannot send volume health to peer", "err", err)
 	}
 }
 
@@ -104,7 +104,7 @@ func (m *Manager) here(ctx context.Context, snapshot string, fn func(*opened) er
 	case s.State != fsm.SnapshotPending || !s.there || s.volume.Owner == "":
 		return fmt.Errorf("snapshot %s is %s: %w", s.ID, s.State, ErrState)
 	case s.volume.Owner != m.cfg.Node:
-		return fmt.Errorf("volume %s is node %s's: %w", s.volume.ID, s.volume.Owner, ErrNotOwner)
+		return fmt.Errorf("volume %s is owned by node %s: %w", s.volume.ID, s.volume.Owner, ErrNotOwner)
 	}
 	return m.whenOpen(ctx, s.volume, fn)
 }
@@ -116,11 +116,11 @@ func (m *Manager) serveWrite(w http.ResponseWriter, r *http.Request, snapshot, o
 	}
 	p, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxWrite))
 	if err != nil {
-		return fmt.Errorf("receive the bytes: %w", err)
+		return fmt.Errorf("receive data: %w", err)
 	}
 	return m.here(r.Context(), snapshot, func(o *opened) error {
 		if o.v.builder != fsm.SnapshotID(snapshot) {
-			return fmt.Errorf("snapshot %s was not begun to be written: %w", snapshot, ErrState)
+			return fmt.Errorf("snapshot %s is not open for writing: %w", snapshot, ErrState)
 		}
 		return o.v.write(r.Context(), p, off, true)
 	})
@@ -136,7 +136,7 @@ func (m *Manager) askFinish(ctx context.Context, node fsm.NodeID, id fsm.Snapsho
 
 func (m *Manager) askWrite(ctx context.Context, node fsm.NodeID, id fsm.SnapshotID, p []byte, off int64) error {
 	if len(p) > maxWrite {
-		return fmt.Errorf("%d bytes at once, %d at most: %w", len(p), maxWrite, ErrInvalid)
+		return fmt.Errorf("%d bytes in one request (maximum %d): %w", len(p), maxWrite, ErrInvalid)
 	}
 	return m.ask(ctx, node, fmt.Sprintf("write/%s/%d", id, off), p)
 }

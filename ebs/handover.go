@@ -73,7 +73,7 @@ func (m *Manager) withShared(ctx context.Context, id fsm.VolumeID, fn func(*fsm.
 		err = m.cfg.Control.View(func(v *fsm.View) error {
 			x, _ := fsm.Volumes.Get(v, id)
 			if !x.Multi || x.Owner != m.cfg.Node || !fsm.VolumeInService(v, x) {
-				return fmt.Errorf("volume %s is not shared from here: %w", id, ErrNotOwner)
+				return fmt.Errorf("volume %s is not shared by this node: %w", id, ErrNotOwner)
 			}
 			cmd = fn(v, x)
 			return nil
@@ -159,7 +159,7 @@ func (m *Manager) handOverAtEnd(ctx context.Context, id fsm.VolumeID) {
 	ctx, cancel := context.WithTimeout(ctx, farewellTime)
 	defer cancel()
 	if err := m.handOver(ctx, id, true); err != nil {
-		m.cfg.Log.Warn("guests on other nodes wait for a volume until this node is back or counts as lost", "volume", id, "cause", err)
+		m.cfg.Log.Warn("instances on other nodes cannot use the volume until this node returns or is declared lost", "volume", id, "cause", err)
 	}
 }
 
@@ -177,7 +177,7 @@ func (m *Manager) handOver(ctx context.Context, id fsm.VolumeID, stops bool) err
 		return nil
 	}
 	if err == nil && to != "" {
-		m.cfg.Log.Info("a multi-attach volume is handed to another node", "volume", id, "to", to)
+		m.cfg.Log.Info("multi-attach volume handed off to another node", "volume", id, "to", to)
 	}
 	return err
 }

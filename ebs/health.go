@@ -128,10 +128,10 @@ func (m *Manager) HealthOf(ctx context.Context, node fsm.NodeID) (out []VolumeTr
 	}
 	defer func() { err = cmp.Or(err, resp.Body.Close()) }()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("volumes' health on node %s: status %d", node, resp.StatusCode)
+		return nil, fmt.Errorf("volume health on node %s: status %d", node, resp.StatusCode)
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, healthMax)).Decode(&out); err != nil {
-		return nil, fmt.Errorf("volumes' health on node %s: %w", node, err)
+		return nil, fmt.Errorf("volume health on node %s: %w", node, err)
 	}
 	return out, nil
 }

@@ -101,7 +101,7 @@ func (h *hub) fenceLocked() <-chan struct{} {
 		return nil
 	})
 	if err != nil {
-		h.v.slog.Warn("guests have to connect again, because their attachments cannot be read", "cause", err)
+		h.v.slog.Warn("cannot read attachments; instances must reconnect", "cause", err)
 		clear(now)
 	}
 	for at, s := range h.sessions {
@@ -137,7 +137,7 @@ func (h *hub) join(at seat, hangUp func()) (*session, error) {
 	s.life, s.stop = context.WithCancel(context.WithoutCancel(h.life)) // the hub ends it, after its connection
 	h.sessions[at], h.changed = s, nil
 	if h.fenceLocked(); s.right == noRight {
-		return nil, fmt.Errorf("volume %s under generation %d: %w", at.Volume, at.Generation, ErrNotOwner)
+		return nil, fmt.Errorf("volume %s at generation %d: %w", at.Volume, at.Generation, ErrNotOwner)
 	}
 	return s, nil
 }

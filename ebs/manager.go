@@ -136,7 +136,7 @@ func (m *Manager) closeAll(ctx context.Context) error {
 			}
 			o.unexport()
 			if err := o.v.sync(ctx); err != nil {
-				o.v.slog.Warn("volume is closed without a last sync: what was not flushed may be lost", "cause", err)
+				o.v.slog.Warn("volume closed without a final sync; unflushed writes may be lost", "cause", err)
 			}
 			m.shut(o)
 		})
@@ -238,7 +238,7 @@ func (m *Manager) acquire(ctx context.Context, id fsm.VolumeID, generation uint6
 			return o, nil
 		}
 		if o.v.generation > generation {
-			return nil, fmt.Errorf("volume %s under generation %d, where %d is open: %w", id, generation, o.v.generation, ErrNotOwner)
+			return nil, fmt.Errorf("volume %s at generation %d: generation %d is open: %w", id, generation, o.v.generation, ErrNotOwner)
 		}
 		m.shut(o)
 	}
@@ -247,7 +247,7 @@ func (m *Manager) acquire(ctx context.Context, id fsm.VolumeID, generation uint6
 		return nil, err
 	}
 	if x.Generation != generation || x.Owner != m.cfg.Node {
-		return nil, fmt.Errorf("volume %s under generation %d: it is %q's under %d: %w", id, generation, x.Owner, x.Generation, ErrNotOwner)
+		return nil, fmt.Errorf("volume %s at generation %d: owned by %q at generation %d: %w", id, generation, x.Owner, x.Generation, ErrNotOwner)
 	}
 	if x, err = m.renewMove(ctx, x); err != nil {
 		return nil, err
@@ -268,7 +268,7 @@ func (m *Manager) acquire(ctx context.Context, id fsm.VolumeID, generation uint6
 	if err != nil {
 		return nil, err
 	}
-	v.slog.Info("volume is open", "replicas", x.Replicas, "map", x.Map.Seq, "log", v.seq)
+	v.slog.Info("volume opened", "replicas", x.Replicas, "map", x.Map.Seq, "log", v.seq)
 	return m.adopt(v)
 }
 
@@ -316,7 +316,7 @@ func (m *Manager) shut(o *opened) {
 // drop closes a volume whose background work has ended.
 func (m *Manager) drop(o *opened) {
 	if err := o.v.close(); err != nil {
-		o.v.slog.Warn("closing a volume's log", "cause", err)
+		o.v.slog.Warn("cannot close volume log", "cause", err)
 	}
 	m.mu.Lock()
 	if m.open[o.v.id] == o {
@@ -411,7 +411,7 @@ func (m *Manager) Detach(ctx context.Context, id fsm.VolumeID, generation uint64
 		o.unexport()
 	}
 	if err := o.v.sync(ctx); err != nil && !o.v.failed.Load() {
-		return fmt.Errorf("last flush of %s: %w", id, err)
+		return fmt.Errorf("final flush of %s: %w", id, err)
 	}
 	if o.v.failed.Load() {
 		err := o.v.failure()
@@ -431,9 +431,9 @@ func (m *Manager) leave(o *opened) {
 	o.leaving = true
 	m.begin(o, func(ctx context.Context) {
 		if err := o.v.settle(ctx); err != nil && ctx.Err() == nil {
-			o.v.slog.Warn("volume is closed without its log in its map: its next owner does it", "cause", err)
+			o.v.slog.Warn("volume closed without a checkpoint; its next owner will replay the log", "cause", err)
 		} else if err == nil {
-			o.v.slog.Info("volume is settled and closed")
+			o.v.slog.Info("volume checkpointed and closed")
 		}
 		if ctx.Err() == nil {
 			m.drop(o)

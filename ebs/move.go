@@ -93,7 +93,7 @@ func (m *Manager) finishMove(ctx context.Context, x fsm.Volume) ([]fsm.NodeID, e
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		}
-		m.cfg.Log.Warn("the new nodes of a volume's log are not recorded yet; it will be tried again", "volume", x.ID, "cause", errors.Join(err, failed))
+		m.cfg.Log.Warn("cannot record the new log replicas of a volume; will retry", "volume", x.ID, "cause", errors.Join(err, failed))
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -137,6 +137,6 @@ func (m *Manager) emptyLog(ctx context.Context, id fsm.VolumeID) error {
 	if err := m.logs.Empty(id, uses); err != nil {
 		return fmt.Errorf("empty the log of %s: %w", id, err)
 	}
-	m.cfg.Log.Info("a log copy that other nodes keep now is emptied", "volume", id)
+	m.cfg.Log.Info("cleared a log replica that moved to another node", "volume", id)
 	return nil
 }

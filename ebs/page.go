@@ -52,7 +52,7 @@ const (
 const chunkMax = 4 << 20
 
 // errMap means that a part of a map does not match its format. It is never used.
-var errMap = errors.New("malformed part of a volume's map")
+var errMap = errors.New("malformed volume block map")
 
 // extent is a range of sectors of a page with its place in a chunk.
 type extent struct{ start, n, chunk, first uint32 }
@@ -157,9 +157,9 @@ func unseal(b []byte, magic string, newest uint16) ([]byte, error) {
 	case crc32.Checksum(body, castagnoli()) != sum:
 		return nil, fmt.Errorf("checksum: %w", errMap)
 	case string(body[:4]) != magic:
-		return nil, fmt.Errorf("kind %q where %q must be: %w", body[:4], magic, errMap)
+		return nil, fmt.Errorf("kind %q, expected %q: %w", body[:4], magic, errMap)
 	case binary.LittleEndian.Uint16(body[4:]) == 0 || binary.LittleEndian.Uint16(body[4:]) > newest:
-		return nil, fmt.Errorf("format %d is of another version: %w", binary.LittleEndian.Uint16(body[4:]), errMap)
+		return nil, fmt.Errorf("unsupported format version %d: %w", binary.LittleEndian.Uint16(body[4:]), errMap)
 	}
 	return body[8:], nil
 }
@@ -187,14 +187,14 @@ func decodeRoot(b []byte) (*root, error) {
 		return nil, fmt.Errorf("root: %w", err)
 	}
 	if len(b) < 4 || uint64(len(b)-4) != uint64(binary.LittleEndian.Uint32(b))*(4+refSize) {
-		return nil, fmt.Errorf("root's length: %w", errMap)
+		return nil, fmt.Errorf("root length: %w", errMap)
 	}
 	r := &root{pages: make([]rootEntry, 0, len(b)/(4+refSize))}
 	for b = b[4:]; len(b) > 0; b = b[4+refSize:] {
 		index := binary.LittleEndian.Uint32(b)
 		e := rootEntry{index &^ sealedPage, parseRef(b[4:]), index&sealedPage != 0}
 		if n := len(r.pages); n > 0 && r.pages[n-1].index >= e.index || e.ref.Size <= 0 || e.ref.Size > maxMapBlob {
-			return nil, fmt.Errorf("root's page %d: %w", e.index, errMap)
+			return nil, fmt.Errorf("root page %d: %w", e.index, errMap)
 		}
 		r.pages = append(r.pages, e)
 	}
@@ -224,12 +224,12 @@ func decodePage(b []byte) (*page, error) {
 		return nil, fmt.Errorf("page: %w", err)
 	}
 	if len(b) < 8 {
-		return nil, fmt.Errorf("page's length: %w", errMap)
+		return nil, fmt.Errorf("page length: %w", errMap)
 	}
 	chunks, extents := binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:])
 	b = b[8:]
 	if uint64(len(b)) < uint64(chunks)*refSize+uint64(extents)*4 || extents > pageSector {
-		return nil, fmt.Errorf("page's length: %w", errMap)
+		return nil, fmt.Errorf("page length: %w", errMap)
 	}
 	p := &page{chunks: make([]fsm.BlobRef, chunks), extents: make([]extent, extents)}
 	for i := range p.chunks {
@@ -245,7 +245,7 @@ func decodePage(b []byte) (*page, error) {
 		p.extents[i], end = e, uint64(e.end())
 	}
 	if len(b) > 0 {
-		return nil, fmt.Errorf("page's end: %w", errMap)
+		return nil, fmt.Errorf("page end: %w", errMap)
 	}
 	return p, nil
 }
@@ -255,14 +255,14 @@ func (p *page) decodeExtent(b []byte, end uint64) (extent, []byte, error) {
 	for i := range x {
 		v, n := binary.Uvarint(b)
 		if n <= 0 || v > pageSector {
-			return extent{}, nil, fmt.Errorf("page's extents: %w", errMap)
+			return extent{}, nil, fmt.Errorf("page extents: %w", errMap)
 		}
 		x[i], b = v, b[n:]
 	}
 	start := end + x[0]
 	if x[1] == 0 || start+x[1] > pageSector || x[2] >= uint64(len(p.chunks)) ||
 		int64(x[3]+x[1])*sectorSize > p.chunks[x[2]].Size {
-		return extent{}, nil, fmt.Errorf("page's extents: %w", errMap)
+		return extent{}, nil, fmt.Errorf("page extents: %w", errMap)
 	}
 	return extent{uint32(start), uint32(x[1]), uint32(x[2]), uint32(x[3])}, b, nil
 }

@@ -124,7 +124,7 @@ func (p *pageWriter) findDead(ctx context.Context, parts []part) error {
 			break
 		}
 		if err := p.move(ctx, i, parts); err != nil {
-			p.w.v.slog.Warn("a chunk that is mostly dead cannot be copied now", "chunk", p.old.chunks[i].ID, "cause", err)
+			p.w.v.slog.Warn("cannot compact a mostly unreferenced chunk yet", "chunk", p.old.chunks[i].ID, "cause", err)
 		}
 	}
 	return ctx.Err()

@@ -182,7 +182,7 @@ func (r *relay) end() {
 	r.listener.Close() //nolint:errcheck // it only accepts
 	r.work.Wait()
 	if err := os.Remove(r.path); err != nil && !errors.Is(err, os.ErrNotExist) {
-		r.m.cfg.Log.Warn("the socket is left", "volume", r.seat.Volume, "cause", err)
+		r.m.cfg.Log.Warn("cannot remove socket", "volume", r.seat.Volume, "cause", err)
 	}
 }
 

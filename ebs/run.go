@@ -56,7 +56,7 @@ func (v *volume) run(ctx context.Context) {
 			continue
 		}
 		if ctx.Err() == nil && !v.failed.Load() {
-			v.slog.Warn("checkpoint failed; it will be tried again", "cause", err, "after", wait)
+			v.slog.Warn("checkpoint failed; will retry", "cause", err, "after", wait)
 		}
 		if !v.pause(ctx, wait) {
 			return
@@ -126,7 +126,7 @@ func (v *volume) settle(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		v.slog.Warn("volume is not settled; it will be tried again", "cause", err, "after", wait)
+		v.slog.Warn("cannot checkpoint and release volume; will retry", "cause", err, "after", wait)
 		if !v.pause(ctx, wait) {
 			return v.failure()
 		}

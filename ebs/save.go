@@ -28,7 +28,7 @@ type Unsaved struct {
 }
 
 // ErrOlder means that a node is of a version that does not know a request.
-var ErrOlder = errors.New("the node has an older version of hive")
+var ErrOlder = errors.New("the node runs an older version of Hive")
 
 // Save writes checkpoints of the volumes that a node has open, for a backup, which has a volume's map but not its log. The maps then have
 // everything that was written before the call. It returns the volumes for which that has failed.
@@ -74,7 +74,7 @@ func (m *Manager) save(ctx context.Context) (out []Unsaved) {
 
 // save writes checkpoints until the map has every record that the log has now.
 func (v *volume) save(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, saveWithin, fmt.Errorf("its checkpoint takes longer than %s", saveWithin))
+	ctx, cancel := context.WithTimeoutCause(ctx, saveWithin, fmt.Errorf("its checkpoint is taking longer than %s", saveWithin))
 	defer cancel()
 	v.mu.Lock()
 	wanted := v.seq
@@ -98,6 +98,6 @@ func (v *volume) save(ctx context.Context) error {
 func (m *Manager) serveSave(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	if err := json.NewEncoder(w).Encode(m.save(r.Context())); err != nil {
-		m.cfg.Log.Debug("telling another node of the checkpoints", "err", err)
+		m.cfg.Log.Debug("cannot send checkpoint results to peer", "err", err)
 	}
 }

@@ -62,7 +62,7 @@ func (m *Manager) withOwner(ctx context.Context, id fsm.SnapshotID, local func(*
 				err = ErrNotOwner // unless the next attempt finds otherwise
 			}
 		default:
-			return fmt.Errorf("node %s, which has volume %s, does not answer: %w", s.volume.Owner, s.volume.ID, ErrUnavailable)
+			return fmt.Errorf("node %s, which owns volume %s, is not responding: %w", s.volume.Owner, s.volume.ID, ErrUnavailable)
 		}
 		if !errors.Is(err, ErrNotOwner) && !errors.Is(err, fsm.ErrConflict) {
 			return err
@@ -74,7 +74,7 @@ func (m *Manager) withOwner(ctx context.Context, id fsm.SnapshotID, local func(*
 // whenOpen opens a volume that this node owns and runs fn with it.
 func (m *Manager) whenOpen(ctx context.Context, x fsm.Volume, fn func(*opened) error) error {
 	if since := m.logs.Hangs(); !since.IsZero() { // requests that are repeated again and again must not pile up here
-		return fmt.Errorf("%w: the disk of node %s has not answered since %s", ErrUnavailable, m.cfg.Node, since.UTC().Format(time.RFC3339))
+		return fmt.Errorf("%w: the disk of node %s has not responded since %s", ErrUnavailable, m.cfg.Node, since.UTC().Format(time.RFC3339))
 	}
 	o := m.find(x.ID)
 	if o == nil || o.v.generation != x.Generation || o.v.failed.Load() {
@@ -93,7 +93,7 @@ func (m *Manager) whenOpen(ctx context.Context, x fsm.Volume, fn func(*opened) e
 
 // take makes this node the owner of a volume.
 func (m *Manager) take(ctx context.Context, x fsm.Volume) error {
-	m.cfg.Log.Info("taking a volume over", "volume", x.ID, "from", x.Owner, "generation", x.Generation+1)
+	m.cfg.Log.Info("taking over a volume", "volume", x.ID, "from", x.Owner, "generation", x.Generation+1)
 	return m.cfg.Control.Propose(ctx, &fsm.TakeVolume{ID: x.ID, Generation: x.Generation, Node: m.cfg.Node})
 }
 
@@ -156,7 +156,7 @@ func (m *Manager) freezeSet(ctx context.Context, o *opened, id fsm.SnapshotID) e
 func (m *Manager) completeAtRest(ctx context.Context, s subject) error {
 	cmd := &fsm.CompleteSnapshot{ID: s.ID, Map: s.volume.Map, Generation: s.volume.Generation, Now: m.cfg.Clock().UnixMilli()}
 	if !s.there {
-		cmd.Error = "The volume is gone."
+		cmd.Error = "The volume no longer exists."
 	}
 	err := m.cfg.Control.Propose(ctx, cmd)
 	if errors.Is(err, fsm.ErrConflict) {
@@ -177,7 +177,7 @@ func (m *Manager) snapshotRoot(ctx context.Context, id fsm.SnapshotID, off, n in
 		return nil, s, fmt.Errorf("snapshot %s is %s: %w", id, s.State, ErrState)
 	}
 	if size := s.Size << 30; off < 0 || n < 0 || off > size-n || (off|n)%sectorSize != 0 {
-		return nil, s, fmt.Errorf("%d bytes at %d of %s, which has %d: %w", n, off, id, size, ErrInvalid)
+		return nil, s, fmt.Errorf("%d bytes at %d of %s, whose size is %d: %w", n, off, id, size, ErrInvalid)
 	}
 	r, err := m.shared.content.snapshotRoot(ctx, s.Map.Root)
 	return r, s, err
@@ -227,7 +227,7 @@ func (m *Manager) WriteBuilder(ctx context.Context, id fsm.SnapshotID, p []byte,
 	return m.withOwner(ctx, id,
 		func(o *opened) error {
 			if o.v.builder != id {
-				return fmt.Errorf("snapshot %s was not begun to be written: %w", id, ErrState)
+				return fmt.Errorf("snapshot %s is not open for writing: %w", id, ErrState)
 			}
 			return o.v.write(ctx, p, off, true)
 		},
@@ -255,7 +255,7 @@ func (m *Manager) FinishBuilder(ctx context.Context, id fsm.SnapshotID) error {
 // finish freezes a builder and waits until the snapshot has its map.
 func (m *Manager) finish(ctx context.Context, o *opened, id fsm.SnapshotID) error {
 	if o.v.builder != id {
-		return fmt.Errorf("snapshot %s was not begun to be written: %w", id, ErrState)
+		return fmt.Errorf("snapshot %s is not open for writing: %w", id, ErrState)
 	}
 	o.v.hurry.Store(true)
 	// Without the mark of a snapshot, each checkpoint encrypts a part of the content and records it, so that after a failure not all is done again.

@@ -34,9 +34,9 @@ func (m *Manager) sweeps(ctx context.Context) {
 			continue
 		}
 		if n, err := m.Sweep(ctx); err != nil && ctx.Err() == nil {
-			m.cfg.Log.Warn("sweep of volumes' chunks failed; it will be tried again", "cause", err)
+			m.cfg.Log.Warn("volume chunk sweep failed; will retry", "cause", err)
 		} else if n > 0 {
-			m.cfg.Log.Info("chunks that no map has are given up", "chunks", n)
+			m.cfg.Log.Info("released unreferenced chunks", "chunks", n)
 		}
 	}
 }

@@ -164,7 +164,7 @@ func (v *volume) replay(r qlog.Record, pending func(fsm.SnapshotID) bool) error 
 		return nil
 	}
 	if r.Offset < 0 || r.Length <= 0 || r.Offset > v.size.Load()-r.Length || (r.Offset|r.Length)%sectorSize != 0 {
-		return fmt.Errorf("record %d of %s is of %d bytes at %d: %w", r.Seq, v.id, r.Length, r.Offset, qlog.ErrCorrupt)
+		return fmt.Errorf("record %d of %s covers %d bytes at %d: %w", r.Seq, v.id, r.Length, r.Offset, qlog.ErrCorrupt)
 	}
 	at := r.At
 	if r.Kind != qlog.Write {
@@ -252,7 +252,7 @@ func (v *volume) failure() error {
 // check refuses ranges outside of the volume.
 func (v *volume) check(off, n int64) error {
 	if size := v.size.Load(); off < 0 || n < 0 || off > size-n || (off|n)%sectorSize != 0 {
-		return fmt.Errorf("%d bytes at %d of %s, which has %d: %w", n, off, v.id, size, ErrInvalid)
+		return fmt.Errorf("%d bytes at %d of %s, whose size is %d: %w", n, off, v.id, size, ErrInvalid)
 	}
 	return nil
 }

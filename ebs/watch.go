@@ -15,7 +15,7 @@ func (m *Manager) watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := m.cfg.Control.Changed(fsm.Volumes, fsm.Snapshots, fsm.Instances, fsm.Members)
 		if err := m.look(ctx); err != nil && ctx.Err() == nil {
-			m.cfg.Log.Warn("volumes could not be looked after; it will be tried again", "cause", err)
+			m.cfg.Log.Warn("cannot reconcile volumes; will retry", "cause", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -79,7 +79,7 @@ func (m *Manager) start(ctx context.Context, w work) {
 	m.busy[w.name] = true
 	m.work.Go(func() {
 		if err := w.do(ctx); err != nil && ctx.Err() == nil {
-			m.cfg.Log.Warn("work on a volume failed; it will be tried again", "work", w.name, "cause", err)
+			m.cfg.Log.Warn("cannot reconcile volume; will retry", "work", w.name, "cause", err)
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -242,6 +242,6 @@ func (m *Manager) removeLog(ctx context.Context, id fsm.VolumeID) error {
 	if err := m.logs.Remove(id); err != nil {
 		return fmt.Errorf("remove the log of %s: %w", id, err)
 	}
-	m.cfg.Log.Info("log of a volume that is gone is removed", "volume", id)
+	m.cfg.Log.Info("removed the log of a deleted volume", "volume", id)
 	return nil
 }

@@ -26,7 +26,7 @@ func (s *Service) setAccount(ctx context.Context, c *principal.Caller, dry *bool
 		return d.Command(), operation.DryRun(dry)
 	})
 	if err == nil {
-		s.Changed(ctx, c, "settings of EC2 changed", "serial_console", after.SerialConsole, "block_public_images", after.BlockImages)
+		s.Changed(ctx, c, "EC2 settings changed", "serial_console", after.SerialConsole, "block_public_images", after.BlockImages)
 	}
 	return err
 }

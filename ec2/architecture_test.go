@@ -49,7 +49,7 @@ func TestInstancesGoToNodesOfTheirArchitecture(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range fits.Nodes {
-		if told := strings.Contains(f.No, "no guests of the architecture arm64"); told != (f.Node == r.Nodes[2].ID) {
+		if told := strings.Contains(f.No, "cannot run arm64 instances"); told != (f.Node == r.Nodes[2].ID) {
 			t.Errorf("%s: %q", f.Node, f.No)
 		}
 	}

@@ -86,7 +86,7 @@ func attachable(v *fsm.View, x fsm.Volume, instance fsm.InstanceID, device strin
 	case len(x.Attachments()) >= fsm.MaxAttachments:
 		return base.Bad("AttachmentLimitExceeded", "Volume '%s' is attached to %d instances, which is the limit. Detach it from one of them first.", x.ID, fsm.MaxAttachments)
 	case x.Multi && device == i.RootDevice:
-		return base.Bad(base.CodeCombination, "Volume '%s' has Multi-Attach enabled and cannot be a boot volume. Choose another device than %s.", x.ID, device)
+		return base.Bad(base.CodeCombination, "Volume '%s' has Multi-Attach enabled and cannot be a boot volume. Choose a device other than %s.", x.ID, device)
 	case x.Zone != i.Zone:
 		return base.Bad("InvalidVolume.ZoneMismatch", "The volume '%s' is not in the same availability zone as instance '%s'", x.ID, instance)
 	case i.State != fsm.InstanceRunning && i.State != fsm.InstanceStopped:

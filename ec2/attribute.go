@@ -273,7 +273,7 @@ func fixedAttributes(in *sdk.ModifyInstanceAttributeInput) (out []modification) 
 		if fixed.value != nil {
 			out = append(out, func(r instanceRow, _ *fsm.ModifyInstance) error {
 				if is := fixed.is(r); aws.ToBool(fixed.value.Value) != is {
-					return base.Bad(base.CodeUnsupported, "%s is always %t here.", fixed.name, is)
+					return base.Bad(base.CodeUnsupported, "%s is always %t in Hive.", fixed.name, is)
 				}
 				return nil
 			})
@@ -307,7 +307,7 @@ func changeType(name string) modification {
 func changeOnShutdown(behaviour string) modification {
 	return func(_ instanceRow, cmd *fsm.ModifyInstance) error {
 		if behaviour != onShutdownStop && behaviour != onShutdownTerminate {
-			return base.Invalid("Invalid value '%s' for instanceInitiatedShutdownBehavior. It is stop or terminate.", behaviour)
+			return base.Invalid("Invalid value '%s' for instanceInitiatedShutdownBehavior. It must be stop or terminate.", behaviour)
 		}
 		cmd.OnShutdown = behaviour
 		return nil
@@ -324,7 +324,7 @@ func namedAttribute(in *sdk.ModifyInstanceAttributeInput) (*sdk.ModifyInstanceAt
 	boolean := func() (*types.AttributeBooleanValue, error) {
 		b, err := strconv.ParseBool(strings.ToLower(value))
 		if err != nil {
-			return nil, base.Invalid("Invalid value '%s' for %s. It is true or false.", value, in.Attribute)
+			return nil, base.Invalid("Invalid value '%s' for %s. It must be true or false.", value, in.Attribute)
 		}
 		return base.Truth(b), nil
 	}

@@ -133,7 +133,7 @@ func (s *Service) reservationSpec(in *sdk.CreateCapacityReservationInput) (x fsm
 	case in.InstanceCount == nil:
 		return x, base.Missing("InstanceCount")
 	case in.InstancePlatform != types.CapacityReservationInstancePlatformLinuxUnix:
-		return x, base.Bad(base.CodeUnsupported, "InstancePlatform is always %s here.", types.CapacityReservationInstancePlatformLinuxUnix)
+		return x, base.Bad(base.CodeUnsupported, "InstancePlatform is always %s in Hive.", types.CapacityReservationInstancePlatformLinuxUnix)
 	case aws.ToString(in.AvailabilityZone) == "" && aws.ToString(in.AvailabilityZoneId) == "":
 		return x, base.Missing("AvailabilityZone")
 	}
@@ -169,7 +169,7 @@ func (s *Service) setTerms(x *fsm.CapacityReservation, t terms) error {
 	case t.ends == nil && t.endType == types.EndDateTypeLimited:
 		return base.Missing("EndDate")
 	case t.ends != nil && !t.ends.After(s.Clock()):
-		return base.Invalid("Value (%s) for parameter endDate is invalid. It is not in the future.", t.ends.UTC().Format(time.RFC3339))
+		return base.Invalid("Value (%s) for parameter endDate is invalid. It must be in the future.", t.ends.UTC().Format(time.RFC3339))
 	}
 	if t.ends != nil {
 		x.Ends = t.ends.UnixMilli()

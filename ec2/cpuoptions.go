@@ -44,7 +44,8 @@ func (t instanceType) cpuOptions(had fsm.CPUOptions, cores, threads *int32) (fsm
 			continue
 		}
 		if *option.to = int(*option.asked); *option.to < 1 || *option.to > option.most {
-			return out, base.Invalid("Value (%d) for parameter %s is invalid. Give 1 to %d for %s.", *option.to, option.name, option.most, t.Name)
+			return out, base.Invalid("Value (%d) for parameter %s is invalid. Specify a value from 1 to %d for %s.",
+				*option.to, option.name, option.most, t.Name)
 		}
 	}
 	if out == t.processors(fsm.CPUOptions{}) {

@@ -54,9 +54,9 @@ func checkMapping(m types.BlockDeviceMapping, root string, seen map[string]bool)
 	case seen[name]:
 		return badMapping("The device '%s' is used in more than one block-device mapping", name)
 	case m.NoDevice != nil && name == root:
-		return badMapping("The root device '%s' cannot be left out", name)
+		return badMapping("The root device '%s' cannot be omitted", name)
 	case m.NoDevice == nil && m.Ebs == nil && m.VirtualName == nil:
-		return badMapping("The device '%s' has neither Ebs, NoDevice nor VirtualName", name)
+		return badMapping("The device '%s' must specify Ebs, NoDevice or VirtualName", name)
 	}
 	seen[name] = true
 	if m.NoDevice != nil || m.Ebs == nil {

@@ -14,7 +14,7 @@ import (
 )
 
 func unanswered(id fsm.InstanceID) error {
-	return protocol.Errorf(http.StatusServiceUnavailable, "Unavailable", "The node of instance '%s' does not answer. Try again.", id)
+	return protocol.Errorf(http.StatusServiceUnavailable, "Unavailable", "The node of instance '%s' is not responding. Try again.", id)
 }
 
 // SendDiagnosticInterrupt sends an instance a non-maskable interrupt, by which a system that hangs writes down why.
@@ -24,7 +24,7 @@ func (s *Service) SendDiagnosticInterrupt(ctx context.Context, c *principal.Call
 		return nil, err
 	}
 	if i.Arch == base.ArchARM {
-		return nil, base.Bad(base.CodeUnsupported, "The instance '%s' takes no diagnostic interrupt: its architecture, arm64, has none.", i.ID)
+		return nil, base.Bad(base.CodeUnsupported, "The instance '%s' does not support diagnostic interrupts because its architecture is arm64.", i.ID)
 	}
 	if i.State != fsm.InstanceRunning {
 		return nil, base.Bad("IncorrectInstanceState", "The instance '%s' is not in the 'running' state.", i.ID)

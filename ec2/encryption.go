@@ -67,7 +67,7 @@ func (s *Service) setEBS(ctx context.Context, c *principal.Caller, dry *bool, ch
 		return d.Command(), operation.DryRun(dry)
 	})
 	if err == nil {
-		s.Changed(ctx, c, "settings of EBS changed", "encrypt", after.Encrypt, "key", after.Key, "block_public", after.BlockPublic)
+		s.Changed(ctx, c, "EBS settings changed", "encrypt", after.Encrypt, "key", after.Key, "block_public", after.BlockPublic)
 	}
 	return err
 }

@@ -89,7 +89,7 @@ func TestNoGPUIsGivenTwice(t *testing.T) {
 		t.Errorf("the next one has %v", got)
 	}
 	why := r.placementError(ids[0])
-	if !strings.Contains(why[r.Nodes[1].ID], "0 GPUs left") || !strings.Contains(why[r.Nodes[0].ID], "0 GPUs for g4dn") || r.placementError(next)[r.Nodes[1].ID] != "" {
+	if !strings.Contains(why[r.Nodes[1].ID], "0 GPUs free") || !strings.Contains(why[r.Nodes[0].ID], "0 GPUs for g4dn") || r.placementError(next)[r.Nodes[1].ID] != "" {
 		t.Errorf("%v", why)
 	}
 	start := &sdk.StartInstancesInput{InstanceIds: ids[:1]}

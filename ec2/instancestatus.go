@@ -211,7 +211,7 @@ func (s *Service) GetConsoleScreenshot(
 		return nil, err
 	}
 	if i.Arch == base.ArchARM {
-		return nil, base.Bad(base.CodeUnsupported, "The instance '%s' has no screen: those of the architecture arm64 have a serial console only.", i.ID)
+		return nil, base.Bad(base.CodeUnsupported, "The instance '%s' has no screen: arm64 instances have only a serial console.", i.ID)
 	}
 	notRunning := base.Bad("IncorrectInstanceState", "The instance '%s' has no screen, because it is not running.", i.ID)
 	if i.State != fsm.InstanceRunning {
@@ -240,7 +240,7 @@ func (s *Service) console(ctx context.Context, c *principal.Caller, instance *st
 }
 
 func untold(id fsm.InstanceID) error {
-	return protocol.Errorf(http.StatusServiceUnavailable, "Unavailable", "The node of instance '%s' does not tell its console. Try again.", id)
+	return protocol.Errorf(http.StatusServiceUnavailable, "Unavailable", "The node of instance '%s' did not return the console output. Try again.", id)
 }
 
 // watched returns the caller's instance whose console or screen is asked for.

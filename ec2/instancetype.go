@@ -54,7 +54,7 @@ func (t instanceType) bootModes() []types.BootModeType {
 const maxAttachments = 24
 
 // networkPerformance is what an instance of any type gets: nothing holds it back.
-const networkPerformance = "Up to that of its host"
+const networkPerformance = "Up to host bandwidth"
 
 // typeFilters are the filters of DescribeInstanceTypes. Source: its page in the Amazon EC2 API Reference.
 var typeFilters = operation.Filters[instanceType]{Names: map[string]func(instanceType) []string{

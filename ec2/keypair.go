@@ -47,7 +47,7 @@ func keyName(name *string) (string, error) {
 	case n == "":
 		return "", base.Missing("KeyName")
 	case len(n) > maxKeyName || strings.ContainsFunc(n, func(r rune) bool { return r < ' ' || r > '~' }) || strings.TrimSpace(n) != n:
-		return "", base.Invalid("Value for parameter KeyName is invalid. It must be 1 to %d ASCII characters, without spaces at its ends.", maxKeyName)
+		return "", base.Invalid("Value for parameter KeyName is invalid. It must be 1 to %d ASCII characters, without leading or trailing spaces.", maxKeyName)
 	}
 	return n, nil
 }
@@ -69,7 +69,7 @@ func (s *Service) CreateKeyPair(ctx context.Context, c *principal.Caller, in *sd
 		text, err = marshalPPK(private, key.Name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("make a key pair: %w", err)
+		return nil, fmt.Errorf("generate a key pair: %w", err)
 	}
 	if err := s.putKeyPair(ctx, c, key, tags); err != nil {
 		return nil, err
@@ -232,7 +232,7 @@ func readPublicKey(key *fsm.KeyPair, material []byte) error {
 	switch k := public.(ssh.CryptoPublicKey).CryptoPublicKey().(type) { //nolint:forcetypeassert // both types are
 	case *rsa.PublicKey:
 		if n := k.N.BitLen(); n < minImportedRSA || n > maxImportedRSA {
-			return errKeyFormat(fmt.Sprintf("RSA keys have %d to %d bits, this one has %d", minImportedRSA, maxImportedRSA, n))
+			return errKeyFormat(fmt.Sprintf("RSA keys must have %d to %d bits, but this key has %d", minImportedRSA, maxImportedRSA, n))
 		}
 		der, err := x509.MarshalPKIXPublicKey(k)
 		if err != nil {

@@ -94,7 +94,7 @@ func addressesAsked(n types.InstanceNetworkInterfaceSpecification, instances int
 }
 
 func errShared() error {
-	return base.Bad(base.CodeCombination, "Network interfaces cannot be shared: an interface or a private IP address can be given to one instance only")
+	return base.Bad(base.CodeCombination, "Network interfaces cannot be shared: an interface or a private IP address can be assigned to only one instance")
 }
 
 // subnetOf returns the subnet of an interface that a launch names, or of that it makes in the zone.

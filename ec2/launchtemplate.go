@@ -43,7 +43,7 @@ func templateData(data *types.RequestLaunchTemplateData) ([]byte, error) {
 	}
 	raw, err := launchtemplate.Encode(data)
 	if err == nil && len(raw) > maxTemplate {
-		err = base.Invalid("The launch template data has %d bytes: at most %d are possible.", len(raw), maxTemplate)
+		err = base.Invalid("The launch template data is %d bytes long. The maximum is %d.", len(raw), maxTemplate)
 	}
 	return raw, err
 }
@@ -295,7 +295,7 @@ func (s *Service) DeleteLaunchTemplateVersions(ctx context.Context, c *principal
 	if n := len(in.Versions); n == 0 {
 		return nil, base.Missing("LaunchTemplateVersion")
 	} else if n > maxVersionsGone {
-		return nil, base.Invalid("%d versions are too many: one request can delete %d.", n, maxVersionsGone)
+		return nil, base.Invalid("Too many versions (%d). A request can delete at most %d.", n, maxVersionsGone)
 	}
 	var out *sdk.DeleteLaunchTemplateVersionsOutput
 	err := s.Decide(ctx, in.DryRun, func(d *fsm.Draft) error {

@@ -201,7 +201,8 @@ func versionsOfAll(v *fsm.View, owner fsm.AccountID, versions []string) (out []v
 	}
 	for _, text := range versions {
 		if text != launchtemplate.Latest && text != launchtemplate.Default {
-			return nil, base.Invalid("Value (%s) for parameter launchTemplateVersion is invalid. Without a launch template it is %s or %s.", text, launchtemplate.Latest, launchtemplate.Default)
+			return nil, base.Invalid("Value (%s) for parameter launchTemplateVersion is invalid. "+
+				"Without a launch template, it must be %s or %s.", text, launchtemplate.Latest, launchtemplate.Default)
 		}
 	}
 	for _, x := range fsm.LaunchTemplates.By(v, fsm.ByAccount, string(owner)) {

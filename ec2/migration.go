@@ -11,7 +11,7 @@ import (
 )
 
 // ErrNoTarget means that an instance cannot move. The text says why.
-var ErrNoTarget = errors.New("the instance cannot move")
+var ErrNoTarget = errors.New("the instance cannot be migrated")
 
 // MoveTarget returns an instance that runs and the node to which it can move, with what that node can promise. want names the node; "" lets the
 // scheduler choose. Errors: fsm.ErrNotFound, ErrNoTarget.
@@ -42,7 +42,7 @@ func (s *Service) MoveTarget(ctx context.Context, id fsm.InstanceID, want fsm.No
 // pinnedTarget returns the node that an operator has chosen, or why it cannot be.
 func (s *Service) pinnedTarget(v *fsm.View, i fsm.Instance, want fsm.NodeID) ([]scheduler.Placement, error) {
 	if want == i.Node {
-		return nil, fmt.Errorf("%w: it runs on %s already", ErrNoTarget, want)
+		return nil, fmt.Errorf("%w: it is already running on %s", ErrNoTarget, want)
 	}
 	at := slices.IndexFunc(s.cluster().Explain(v, i), func(f fsm.Fit) bool { return f.Node == want })
 	if at < 0 {

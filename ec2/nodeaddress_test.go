@@ -44,7 +44,7 @@ func TestAddressesOfANodesPoolAreForItsInstances(t *testing.T) {
 	}
 	err := associate(elastic)
 	ec2test.WantCode(t, err, "InvalidParameterValue")
-	if err == nil || !strings.Contains(err.Error(), "can be used on the node "+string(away)+" only") || !strings.Contains(err.Error(), "Stop it and try again") {
+	if err == nil || !strings.Contains(err.Error(), "can be used only on node "+string(away)+", but") || !strings.Contains(err.Error(), "Stop the instance and try again") {
 		t.Errorf("the refusal does not say what to do: %v", err)
 	}
 	r.stop(here)

@@ -34,7 +34,7 @@ func (s *Service) errNoHost(zones []string) (err error) {
 		if n.NoGuests == "" {
 			return nil
 		}
-		err = errUnrunnable(fmt.Sprintf("in %s, %s, runs no instances because %s", n.Zone, n.ID, n.NoGuests))
+		err = errUnrunnable(fmt.Sprintf("in %s, %s, cannot run instances because %s", n.Zone, n.ID, n.NoGuests))
 	}
 	return err
 }
@@ -60,7 +60,8 @@ func (s *Service) errLacking(want scheduler.Request) error {
 }
 
 func errUnrunnable(why string) error {
-	return base.Bad("Unsupported", "The requested configuration is currently not supported. Please check the documentation for supported configurations. No node can run it: one %s.", why)
+	return base.Bad("Unsupported", "The requested configuration is currently not supported. "+
+		"Please check the documentation for supported configurations. No node can run it. One node %s.", why)
 }
 
 // errNotOffered refuses a type that no node of the zones could run even if it was empty. Clients retry errCapacity.
@@ -81,7 +82,8 @@ func errCapacityOf(v *fsm.View, nics []fsm.InterfaceID, typ, zone string) error 
 	for _, id := range nics {
 		if node := fsm.NodeOfInterface(v, id); node != "" {
 			return protocol.Errorf(http.StatusInternalServerError, "InsufficientInstanceCapacity",
-				"We currently do not have sufficient %s capacity on the node %s, for which the Elastic IP addresses of %s are. Disassociate them, or make room there.", typ, node, id)
+				"We currently do not have sufficient %s capacity on the node %s, to which the Elastic IP addresses "+
+					"of %s are bound. Disassociate them, or free up capacity on that node.", typ, node, id)
 		}
 	}
 	return errCapacity(typ, zone)

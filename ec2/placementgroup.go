@@ -204,7 +204,7 @@ func (s *Service) ModifyInstancePlacement(ctx context.Context, c *principal.Call
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "placement of an instance modified", "instance", id)
+	s.Changed(ctx, c, "instance placement modified", "instance", id)
 	return &sdk.ModifyInstancePlacementOutput{Return: aws.Bool(true)}, nil
 }
 

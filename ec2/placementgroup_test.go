@@ -61,7 +61,7 @@ func TestInstancesOfASpreadGroupNeverShareANode(t *testing.T) {
 		t.Errorf("it has joined another one on %s", r.NodeOf(ids[at]))
 	}
 	fits, err := r.service.Why(t.Context(), fsm.InstanceID(ids[at]))
-	if want := "has " + ids[1-at] + ", from which the placement group apart keeps the instance apart"; err != nil || fits.Nodes[1].No != want {
+	if want := "hosts " + ids[1-at] + ", and the placement group apart requires separate nodes"; err != nil || fits.Nodes[1].No != want {
 		t.Errorf("%+v, %v, want %s", fits.Nodes, err, want)
 	}
 	if _, _, err := r.service.MoveTarget(t.Context(), fsm.InstanceID(more[0]), "n-node2"); err == nil || !strings.Contains(err.Error(), "placement group apart") {

@@ -131,7 +131,7 @@ func (s *Service) nodesFor(v *fsm.View, l *launch, where site, want scheduler.Re
 // placementError is why a launch does not fit: no node ever runs its kind of guest, or those that do are full.
 func (s *Service) placementError(v *fsm.View, l *launch, want scheduler.Request) error {
 	if !slices.ContainsFunc(s.runnable(), func(t instanceType) bool { return t.Arch == l.typ.Arch }) {
-		return base.Bad("Unsupported", "The requested configuration is currently not supported. Please check the documentation for supported configurations. The instance type %s is of the architecture %s, whose guests no node runs.",
+		return base.Bad("Unsupported", "The requested configuration is currently not supported. Please check the documentation for supported configurations. The instance type %s requires the %s architecture, which no node supports.",
 			l.typ.Name, l.typ.Arch)
 	}
 	if err := s.errLacking(want); err != nil {

@@ -29,7 +29,7 @@ func marshalPPK(private any, comment string) (string, error) {
 	case ed25519.PrivateKey:
 		public, secret = k.Public(), ssh.Marshal(struct{ Seed []byte }{k.Seed()})
 	default:
-		return "", fmt.Errorf("a key of type %T has no form in PPK here", private)
+		return "", fmt.Errorf("keys of type %T cannot be encoded as PPK", private)
 	}
 	key, err := ssh.NewPublicKey(public)
 	if err != nil {

@@ -144,7 +144,7 @@ func (s *Service) tie(ctx context.Context, c *principal.Caller, spec *types.IamI
 			return nil, base.Missing("IamInstanceProfile.Name")
 		}
 		if i.State == fsm.InstanceShuttingDown || i.State == fsm.InstanceTerminated {
-			return nil, wrongState(string(i.ID), "given an instance profile")
+			return nil, wrongState(string(i.ID), "associated with an instance profile")
 		}
 		if before != nil {
 			*before = newInstanceRow(v, i)
@@ -154,7 +154,8 @@ func (s *Service) tie(ctx context.Context, c *principal.Caller, spec *types.IamI
 		return &fsm.SetInstanceProfile{ID: i.ID, Account: i.Account, Rev: i.Rev, Profile: profile.ID, Tie: tie, Now: row.ProfileAt}, nil
 	}, fsm.ErrInvalid, fsm.ErrNotFound)
 	if errors.Is(err, fsm.ErrInvalid) || errors.Is(err, fsm.ErrNotFound) {
-		err = base.Bad("IncorrectState", "The instance or the instance profile has changed meanwhile: look again.")
+		err = base.Bad("IncorrectState",
+			"The instance or the instance profile was modified by another request. Try again.")
 	}
 	if err == nil {
 		s.Changed(ctx, c, "instance profile changed", "instance", row.ID, "profile", row.Profile)

@@ -82,7 +82,7 @@ func imageAsked(c *principal.Caller, in *ec2.RegisterImageInput) (fsm.Image, err
 		return image, err
 	}
 	if kind := aws.ToString(in.VirtualizationType); kind != "" && kind != string(types.VirtualizationTypeHvm) {
-		return image, base.Bad(base.CodeUnsupported, "The virtualization type '%s' is not supported: images are hvm.", kind)
+		return image, base.Bad(base.CodeUnsupported, "The virtualization type '%s' is not supported: use hvm.", kind)
 	}
 	image = fsm.Image{
 		Account: base.Account(c), Name: *in.Name, Description: aws.ToString(in.Description), Arch: cmp.Or(string(in.Architecture), base.ArchX86),
@@ -90,7 +90,7 @@ func imageAsked(c *principal.Caller, in *ec2.RegisterImageInput) (fsm.Image, err
 		TokensOnly: in.ImdsSupport == types.ImdsSupportValuesV20, NoENA: !aws.ToBool(in.EnaSupport), TPM: in.TpmSupport == types.TpmSupportValuesV20,
 	}
 	if in.TpmSupport != "" && !image.TPM {
-		return image, base.Invalid("Invalid value '%s' for TpmSupport. It is v2.0.", in.TpmSupport)
+		return image, base.Invalid("Invalid value '%s' for TpmSupport. It must be v2.0.", in.TpmSupport)
 	}
 	return image, checkBoot(image)
 }
@@ -124,7 +124,7 @@ func storesAsked(asked []types.BlockDeviceMapping) ([]fsm.StoreMapping, error) {
 			continue
 		}
 		if !virtualName.MatchString(*m.VirtualName) {
-			return nil, badMapping("The virtual name '%s' is none of ephemeral0 to ephemeral23", *m.VirtualName)
+			return nil, badMapping("The virtual name '%s' is not one of ephemeral0 to ephemeral23", *m.VirtualName)
 		}
 		out = append(out, fsm.StoreMapping{Device: *m.DeviceName, Name: *m.VirtualName})
 	}
@@ -146,7 +146,7 @@ func mappingsAsked(v *fsm.View, owner fsm.AccountID, asked []types.BlockDeviceMa
 		case m.NoDevice != nil, isStore(m):
 			continue
 		case m.Ebs == nil:
-			return nil, badMapping("The device '%s' has neither Ebs, NoDevice nor VirtualName", name)
+			return nil, badMapping("The device '%s' must specify Ebs, NoDevice or VirtualName", name)
 		}
 		one, err := mappingAsked(v, owner, name, m.Ebs)
 		if err != nil {
@@ -176,7 +176,8 @@ func mappingAsked(v *fsm.View, owner fsm.AccountID, name string, ebs *types.EbsB
 		}
 		out.Snapshot, x.Snapshot, least = snapshot.ID, snapshot.ID, snapshot.Size
 		if encrypted := len(snapshot.Key) > 0; ebs.Encrypted != nil && *ebs.Encrypted != encrypted {
-			return out, base.Bad(base.CodeCombination, "The volume of the device '%s' is encrypted if the snapshot '%s' is: leave the parameter encrypted out.", name, id)
+			return out, base.Bad(base.CodeCombination, "The volume of the device '%s' inherits its encryption from "+
+				"the snapshot '%s'. Omit the parameter encrypted.", name, id)
 		}
 	} else {
 		if ebs.VolumeSize == nil {
@@ -321,7 +322,8 @@ func imageChange(in *ec2.ModifyImageAttributeInput) (func(*fsm.Image), error) {
 		switch {
 		case p.Group == types.PermissionGroupAll && user == "":
 		case p.Group != "" || p.OrganizationArn != nil || p.OrganizationalUnitArn != nil:
-			return nil, base.Bad(base.CodeUnsupported, "Launch permissions are for the group all or for accounts.")
+			return nil, base.Bad(base.CodeUnsupported,
+				"Launch permissions can be granted only to accounts or to the group 'all'.")
 		case !isAccountID(user):
 			return nil, base.Bad("InvalidAMIAttributeItemValue", "Invalid attribute item value %q for userId item type.", user)
 		}
@@ -391,7 +393,7 @@ func checkBoot(image fsm.Image) error {
 		return badMapping("Invalid device name %s", image.RootDevice)
 	}
 	if image.TPM && !onlyUEFI(image) {
-		return base.Bad(base.CodeCombination, "The parameter TpmSupport needs the boot mode uefi.")
+		return base.Bad(base.CodeCombination, "The parameter TpmSupport requires the boot mode uefi.")
 	}
 	return nil
 }

@@ -27,9 +27,9 @@ func (s *Service) ReportInstanceStatus(ctx context.Context, c *principal.Caller,
 	case len(in.Instances) == 0:
 		return nil, base.Missing("InstanceId")
 	case len(in.Instances) > maxReported:
-		return nil, base.Invalid("Invalid value '%d' for the number of instances. There can be %d at most.", len(in.Instances), maxReported)
+		return nil, base.Invalid("Invalid value '%d' for the number of instances. The maximum is %d.", len(in.Instances), maxReported)
 	case utf8.RuneCountInString(description) > maxReport:
-		return nil, base.Invalid("Value for parameter description is invalid. It can have %d characters at most.", maxReport)
+		return nil, base.Invalid("Value for parameter description is invalid. It can have at most %d characters.", maxReport)
 	case in.StartTime != nil && in.EndTime != nil && in.EndTime.Before(*in.StartTime):
 		return nil, base.Invalid("Value (%s) for parameter endTime is invalid. It is before startTime.", in.EndTime)
 	}
@@ -51,7 +51,7 @@ func (s *Service) ReportInstanceStatus(ctx context.Context, c *principal.Caller,
 	if err != nil {
 		return nil, err
 	}
-	s.Log.WarnContext(ctx, "a user reports the status of instances", "instances", in.Instances, "status", in.Status, "reasons", in.ReasonCodes,
+	s.Log.WarnContext(ctx, "instance status reported by a user", "instances", in.Instances, "status", in.Status, "reasons", in.ReasonCodes,
 		"description", description, "since", in.StartTime, "until", in.EndTime, "account", c.Account, "by", c.ARN)
 	return &sdk.ReportInstanceStatusOutput{}, nil
 }

@@ -61,7 +61,7 @@ func checkRequirements(want *types.InstanceRequirementsRequest) error {
 	case len(want.AllowedInstanceTypes) > 0 && len(want.ExcludedInstanceTypes) > 0:
 		return base.Bad(base.CodeCombination, "The parameter AllowedInstanceTypes cannot be used with the parameter ExcludedInstanceTypes")
 	case len(want.AllowedInstanceTypes)+len(want.ExcludedInstanceTypes) > maxTypePatterns:
-		return base.Invalid("Invalid value '%d' for the number of instance types. There can be %d at most.", len(want.AllowedInstanceTypes)+len(want.ExcludedInstanceTypes), maxTypePatterns)
+		return base.Invalid("Invalid value '%d' for the number of instance types. The maximum is %d.", len(want.AllowedInstanceTypes)+len(want.ExcludedInstanceTypes), maxTypePatterns)
 	}
 	return constants.Supports(want, "MemoryMiB", "VCpuCount", "AcceleratorCount", "AcceleratorManufacturers", "AcceleratorNames", "AcceleratorTotalMemoryMiB",
 		"AcceleratorTypes", "AllowedInstanceTypes", "BareMetal", "BurstablePerformance", "ExcludedInstanceTypes", "InstanceGenerations", "LocalStorage",

@@ -122,38 +122,39 @@ func (t *Tagging) GetResources(ctx context.Context, c *principal.Caller, in *sdk
 func checkGetResources(in *sdk.GetResourcesInput) error {
 	switch {
 	case len(in.ResourceARNList) > 0 && (len(in.TagFilters) > 0 || len(in.ResourceTypeFilters) > 0):
-		return badTagging("ResourceARNList cannot be given together with TagFilters or ResourceTypeFilters.")
+		return badTagging("ResourceARNList cannot be specified together with TagFilters or ResourceTypeFilters.")
 	case len(in.ResourceARNList) > 0 && (in.ResourcesPerPage != nil || in.TagsPerPage != nil || aws.ToString(in.PaginationToken) != ""):
-		return badTagging("ResourceARNList cannot be given together with ResourcesPerPage, TagsPerPage or PaginationToken.")
+		return badTagging("ResourceARNList cannot be specified together with ResourcesPerPage, TagsPerPage or PaginationToken.")
 	case len(in.ResourceARNList) > maxNamedARNs:
-		return badTagging("ResourceARNList can have %d ARNs at most.", maxNamedARNs)
+		return badTagging("ResourceARNList can have at most %d ARNs.", maxNamedARNs)
 	case in.ResourcesPerPage != nil && (*in.ResourcesPerPage < 1 || *in.ResourcesPerPage > maxResources):
 		return badTagging("ResourcesPerPage must be between 1 and %d.", maxResources)
 	case in.TagsPerPage != nil && (*in.TagsPerPage < 100 || *in.TagsPerPage > 500 || *in.TagsPerPage%100 != 0):
 		return badTagging("TagsPerPage must be a multiple of 100 from 100 to 500.")
 	case len(in.TagFilters) > maxTagFilters:
-		return badTagging("There can be %d TagFilters at most.", maxTagFilters)
+		return badTagging("There can be at most %d TagFilters.", maxTagFilters)
 	case aws.ToBool(in.ExcludeCompliantResources) && !aws.ToBool(in.IncludeComplianceDetails):
-		return badTagging("ExcludeCompliantResources can be given only with IncludeComplianceDetails.")
+		return badTagging("ExcludeCompliantResources can be specified only with IncludeComplianceDetails.")
 	case aws.ToBool(in.IncludeComplianceDetails):
-		return badTagging("IncludeComplianceDetails is not supported: there are no tag policies here.")
+		return badTagging("IncludeComplianceDetails is not supported: tag policies are not available.")
 	}
 	for _, f := range in.TagFilters {
 		if aws.ToString(f.Key) == "" {
 			return badTagging("A tag filter must have a key.")
 		}
 		if len(f.Values) > maxTagFilterValues {
-			return badTagging("A tag filter can have %d values at most.", maxTagFilterValues)
+			return badTagging("A tag filter can have at most %d values.", maxTagFilterValues)
 		}
 	}
 	for _, kind := range in.ResourceTypeFilters {
 		if service, _, _ := strings.Cut(kind, ":"); service == "" || strings.ContainsAny(kind, " /") {
-			return badTagging("%q is no resource type: give SERVICE or SERVICE:TYPE, such as ec2:instance.", kind)
+			return badTagging("%q is not a valid resource type: specify SERVICE or SERVICE:TYPE, such as ec2:instance.",
+				kind)
 		}
 	}
 	for _, arn := range in.ResourceARNList {
 		if strings.Count(arn, ":") < 5 || !strings.HasPrefix(arn, "arn:") {
-			return badTagging("%q is no ARN.", arn)
+			return badTagging("%q is not a valid ARN.", arn)
 		}
 	}
 	return nil
@@ -309,7 +310,7 @@ func (t *Tagging) change(ctx context.Context, c *principal.Caller, arn string, c
 		id, known = arn, true
 	}
 	if own, _ := t.arnOf(base.Account(c), id); !known || own != arn {
-		return badTagging("%s is no resource that this region can tag.", arn)
+		return badTagging("%s is not a taggable resource in this Region.", arn)
 	}
 	err := t.s.changeTags(ctx, c, []string{id}, nil, cmd(id))
 	if id == arn && errors.Is(err, fsm.ErrNotFound) {

@@ -223,7 +223,7 @@ func TestAnOptionThatWouldChangeWhatHiveDoesNotHaveIsRefusedByName(t *testing.T)
 		"AmdSevSnp is always disabled here.": func(in *sdk.RunInstancesInput) {
 			in.CpuOptions = &types.CpuOptionsRequest{AmdSevSnp: types.AmdSevSnpSpecificationEnabled}
 		},
-		"The parameter HibernationOptions.Configured is not supported: leave it out.": func(in *sdk.RunInstancesInput) {
+		"The parameter HibernationOptions.Configured is not supported. Omit it.": func(in *sdk.RunInstancesInput) {
 			in.HibernationOptions = &types.HibernationOptionsRequest{Configured: aws.Bool(true)}
 		},
 		"Tenancy is always default here.": func(in *sdk.RunInstancesInput) {

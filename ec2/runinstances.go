@@ -116,7 +116,7 @@ func (s *Service) RunTagged(ctx context.Context, c *principal.Caller, in *sdk.Ru
 	refused := (*fsm.Error)(nil)
 	switch {
 	case errors.As(err, &refused) && refused.Kind == fsm.KindCommand:
-		return nil, base.Bad("InstanceLimitExceeded", "The request makes more records than one command can hold: launch fewer instances at once, or with fewer tags.")
+		return nil, base.Bad("InstanceLimitExceeded", "The request is too large. Launch fewer instances at once, or specify fewer tags.")
 	case errors.Is(err, fsm.ErrLimit):
 		return nil, errCapacity(l.typ.Name, l.zone)
 	case err != nil:

@@ -132,7 +132,8 @@ func (s *Service) decideContent(ctx context.Context, x fsm.Snapshot) error {
 	defer end()
 	undo := s.cfg.Control.Propose(rest, &fsm.DeleteSnapshot{ID: x.ID, Account: x.Account})
 	return errors.Join(protocol.Errorf(http.StatusServiceUnavailable, "Unavailable",
-		"The volume %s cannot be frozen now: the node that serves it does not answer. Try again.", x.Volume), err, undo)
+		"The volume %s is temporarily unavailable: the node that serves it is not responding. "+
+			"Try again.", x.Volume), err, undo)
 }
 
 func (s *Service) snapshotNow(ctx context.Context, id fsm.SnapshotID) (x fsm.Snapshot, err error) {

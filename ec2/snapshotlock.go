@@ -69,7 +69,7 @@ func lockAsked(in *ec2.LockSnapshotInput, now int64) (*fsm.SnapshotLock, error) 
 	case (in.LockDuration == nil) == (in.ExpirationDate == nil):
 		return nil, base.Bad(base.CodeCombination, "Specify either LockDuration or ExpirationDate.")
 	case in.CoolOffPeriod != nil && !lock.Compliance:
-		return nil, base.Bad(base.CodeCombination, "CoolOffPeriod is only for the lock mode compliance.")
+		return nil, base.Bad(base.CodeCombination, "CoolOffPeriod applies only to compliance mode.")
 	case in.CoolOffPeriod != nil && (lock.CoolOff < 1 || lock.CoolOff > 72):
 		return nil, base.Invalid("Invalid value '%d' for %s.", lock.CoolOff, "CoolOffPeriod")
 	case in.LockDuration != nil && (lock.Days < 1 || lock.Days > 36500):

@@ -93,7 +93,7 @@ func chosenVolumes(v *fsm.View, owner fsm.AccountID, id fsm.InstanceID, spec *ty
 		all = slices.DeleteFunc(all, func(x fsm.Volume) bool { return x.Attachment.Device == i.RootDevice })
 	}
 	if len(all) == 0 {
-		return nil, base.Invalid("The instance '%s' has no volume that is not excluded.", id)
+		return nil, base.Invalid("All volumes of the instance '%s' are excluded.", id)
 	}
 	return all, nil
 }

@@ -23,7 +23,7 @@ func checkTagged(ids []string) error {
 		return base.Missing("resourceIdSet")
 	}
 	if len(ids) > maxTagged {
-		return base.Invalid("One request can name %d resources at most", maxTagged)
+		return base.Invalid("A request can specify at most %d resources", maxTagged)
 	}
 	for _, id := range ids {
 		kind, ok := base.KindOf(id)

@@ -25,7 +25,7 @@ func (s *Service) DescribeInstanceTopology(ctx context.Context, c *principal.Cal
 	case len(in.InstanceIds) > 0 && in.MaxResults != nil:
 		return nil, base.Bad(base.CodeCombination, "The parameter instancesSet cannot be used with the parameter maxResults")
 	case len(in.InstanceIds) > maxNamed || len(in.GroupNames) > maxNamed:
-		return nil, base.Invalid("Invalid value '%d' for the number of names. There can be %d at most.", max(len(in.InstanceIds), len(in.GroupNames)), maxNamed)
+		return nil, base.Invalid("Invalid value '%d' for the number of names. The maximum is %d.", max(len(in.InstanceIds), len(in.GroupNames)), maxNamed)
 	}
 	if err := base.CheckIDs("i", in.InstanceIds); err != nil {
 		return nil, err

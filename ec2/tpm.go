@@ -46,10 +46,10 @@ func (t instanceType) tpmInfo() *types.NitroTpmInfo {
 // GetInstanceTpmEkPub answers the public part of an endorsement key of an instance's TPM, in base64.
 func (s *Service) GetInstanceTpmEkPub(ctx context.Context, c *principal.Caller, in *sdk.GetInstanceTpmEkPubInput) (*sdk.GetInstanceTpmEkPubOutput, error) {
 	if !slices.Contains(in.KeyType.Values(), in.KeyType) {
-		return nil, base.Invalid("Invalid value '%s' for KeyType. It is rsa-2048 or ecc-sec-p384.", in.KeyType)
+		return nil, base.Invalid("Invalid value '%s' for KeyType. It must be rsa-2048 or ecc-sec-p384.", in.KeyType)
 	}
 	if !slices.Contains(in.KeyFormat.Values(), in.KeyFormat) {
-		return nil, base.Invalid("Invalid value '%s' for KeyFormat. It is der or tpmt.", in.KeyFormat)
+		return nil, base.Invalid("Invalid value '%s' for KeyFormat. It must be der or tpmt.", in.KeyFormat)
 	}
 	i, err := s.watched(ctx, c, in.InstanceId, in.DryRun)
 	if err != nil {
@@ -63,7 +63,7 @@ func (s *Service) GetInstanceTpmEkPub(ctx context.Context, c *principal.Caller, 
 	if at < 0 {
 		why := "has no TPM: its image was registered without TpmSupport"
 		if i.TPM {
-			why = "is " + i.State + ": it has its keys from when it first runs until it is terminated"
+			why = "is " + i.State + ": its keys are available from its first start until it is terminated"
 		}
 		return nil, base.Bad("InstanceTpmEkPubNotFound", "The public Trusted Platform Module (TPM) Endorsement Key (EK) cannot be found. The instance '%s' %s.", i.ID, why)
 	}

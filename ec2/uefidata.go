@@ -24,7 +24,7 @@ func (s *Service) variablesAsked(image fsm.Image, text string) ([]byte, error) {
 		return nil, nil
 	}
 	if !onlyUEFI(image) {
-		return nil, base.Bad(base.CodeCombination, "The parameter UefiData needs the boot mode uefi.")
+		return nil, base.Bad(base.CodeCombination, "The parameter UefiData requires the boot mode uefi.")
 	}
 	store, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text))
 	if err != nil {
@@ -49,7 +49,7 @@ func (s *Service) variablesAsked(image fsm.Image, text string) ([]byte, error) {
 }
 
 func badUEFIData(why string) error {
-	return base.Invalid("Invalid value for UefiData. %s. GetInstanceUefiData and the tool uefivars give valid ones.", why)
+	return base.Invalid("Invalid value for UefiData. %s. Use GetInstanceUefiData or the uefivars tool to obtain valid data.", why)
 }
 
 // variablesOf returns the UEFI variables that an instance has now, in EC2's format. Only its node knows them.

@@ -84,7 +84,7 @@ func (u *keyUser) may(use keyUse) error {
 func (k keyUse) Error() string { return "kms:" + k.operation + " is not authorized yet" }
 
 // errNoKey means that the account needs its first key.
-var errNoKey = errors.New("the account has no key to encrypt with")
+var errNoKey = errors.New("the account has no encryption key")
 
 // withKeys runs decide until it has the keys and permissions that it needs.
 func (s *Service) withKeys(ctx context.Context, u *keyUser, decide func() error) error {
@@ -118,7 +118,7 @@ func (s *Service) authorizeKey(ctx context.Context, u *keyUser, use keyUse) erro
 	}
 	if !may {
 		return protocol.Errorf(http.StatusForbidden, "UnauthorizedOperation",
-			"You are not authorized to perform this operation. It needs the permission kms:%s on %s.",
+			"You are not authorized to perform this operation. It requires the permission kms:%s on %s.",
 			use.operation, cmp.Or(ask.Key, defaultKey))
 	}
 	if u.allowed == nil {
@@ -137,9 +137,9 @@ func (s *Service) usableKey(v *fsm.View, u *keyUser, use keyUse) (*fsm.CustomerK
 	state := ""
 	switch {
 	case !ok:
-		state = "deleted. What it has encrypted cannot be read"
+		state = "deleted. Data encrypted with it cannot be decrypted"
 	case x.Deletion != 0:
-		state = "pending deletion. Cancel that and enable it"
+		state = "pending deletion. Cancel the deletion and enable the key"
 	case x.Disabled:
 		state = "disabled. Enable it"
 	default:
@@ -190,7 +190,7 @@ func (s *Service) keyNamed(v *fsm.View, account fsm.AccountID, name string) (fsm
 	}
 	x, ok := fsm.FindCustomerKey(v, account, name)
 	if !ok {
-		return "", base.Invalid("The account has no KMS key '%s'. Give the id, an alias or the ARN of one of its keys.", name)
+		return "", base.Invalid("The account has no KMS key '%s'. Specify the ID, an alias or the ARN of one of its keys.", name)
 	}
 	return x.ID, nil
 }

@@ -87,13 +87,13 @@ func (s *Service) placeVolume(replicaHosts []scheduler.ReplicaHost, x *fsm.Volum
 		n = fewNodes
 	}
 	if len(replicaHosts) == 0 {
-		return base.Bad("Unsupported", "No node stores volumes. An operator adds one with the capability ebs.")
+		return base.Bad("Unsupported", "No node stores volumes. An operator must add a node with the ebs capability.")
 	}
 	var alive int
 	x.Replicas, alive = scheduler.PlaceReplicas(replicaHosts, x.ID, first, n)
 	if alive == 0 || 2*alive <= len(x.Replicas) {
 		return protocol.Errorf(500, "InsufficientVolumeCapacity",
-			"Too few of the cluster's nodes that keep volumes are reachable: %d of the %d that a volume needs. Try again; an operator sees more with hive status.",
+			"Too few volume storage nodes are reachable: %d of the %d required. Try again. An operator can run hive status for details.",
 			alive, len(x.Replicas)/2+1)
 	}
 	return nil

@@ -169,7 +169,7 @@ func (g *Gossip) Run(ctx context.Context, seeds func() []string) error {
 		for _, seed := range slices.Compact(slices.Sorted(slices.Values(g.missing(seeds())))) {
 			work.Go(func() {
 				if _, err := g.list.Join([]string{seed}); err != nil {
-					g.cfg.Log.Debug("gossip: a seed does not answer", "err", err)
+					g.cfg.Log.Debug("gossip: a seed is not responding", "err", err)
 				}
 			})
 		}
@@ -179,7 +179,7 @@ func (g *Gossip) Run(ctx context.Context, seeds func() []string) error {
 		case <-ctx.Done():
 			// Without the farewell the others find out by themselves.
 			if err := g.list.Leave(leaveTimeout); err != nil {
-				g.cfg.Log.Info("gossip: the farewell was not heard", "err", err)
+				g.cfg.Log.Info("gossip: cannot broadcast the leave message", "err", err)
 			}
 			return g.list.Shutdown()
 		}
@@ -336,7 +336,7 @@ func (e *events) NotifyUpdate(n *memberlist.Node) { (*Gossip)(e).note(n, Alive) 
 func (e *events) NotifyLeave(n *memberlist.Node)  { (*Gossip)(e).note(n, Dead) }
 
 func (c *conflicts) NotifyConflict(existing, other *memberlist.Node) {
-	(*Gossip)(c).cfg.Log.Error("gossip: two machines use one node id: stop one of them",
+	(*Gossip)(c).cfg.Log.Error("gossip: two hosts use the same node ID: stop one of them",
 		"node", existing.Name, "addr", existing.Address(), "other", other.Address())
 }
 

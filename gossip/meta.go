@@ -48,7 +48,7 @@ func (m Meta) encode() ([]byte, error) {
 		return nil, fmt.Errorf("gossip metadata: %w", err)
 	}
 	if len(body)+1 > memberlist.MetaMaxSize {
-		return nil, fmt.Errorf("gossip metadata of %d bytes: at most %d; shorten the address or the zone", len(body)+1, memberlist.MetaMaxSize)
+		return nil, fmt.Errorf("gossip metadata is %d bytes (maximum %d); shorten the address or the zone", len(body)+1, memberlist.MetaMaxSize)
 	}
 	return append([]byte{metaVersion}, body...), nil
 }

@@ -82,7 +82,7 @@ func (d *daemon) runConsole(front *awsd.Server) func(context.Context) error {
 	return func(ctx context.Context) error {
 		listener, err := net.Listen("tcp", d.bindAddr(":"+cluster.ConsolePort))
 		if err != nil {
-			d.log.Warn("this node does without the web console", "cause", err)
+			d.log.Warn("the web console is unavailable on this node", "cause", err)
 			d.web.trouble.Store(&err)
 			<-ctx.Done()
 			return nil
@@ -99,14 +99,14 @@ func (d *daemon) serveConsoleLink(w http.ResponseWriter, _ *http.Request) {
 	server, trouble := d.web.server.Load(), d.web.trouble.Load()
 	switch {
 	case !console.Built():
-		httpjson.Error(w, d.log, http.StatusConflict, errors.New("this program was built without the web console: `make console build` builds both"))
+		httpjson.Error(w, d.log, http.StatusConflict, errors.New("this binary was built without the web console: rebuild it with `make console build`"))
 	case server != nil:
 		secret, until := server.NewLink()
 		httpjson.Write(w, d.log, admin.ConsoleLink{URL: d.consoleURL() + "/", Link: d.consoleURL() + "/sign-in#" + secret, Until: until})
 	case trouble != nil:
-		httpjson.Error(w, d.log, http.StatusConflict, fmt.Errorf("the web console of this node does not run: %w", *trouble))
+		httpjson.Error(w, d.log, http.StatusConflict, fmt.Errorf("the web console is not running on this node: %w", *trouble))
 	default:
-		httpjson.Error(w, d.log, http.StatusConflict, errors.New("the web console does not run yet: try again in a moment"))
+		httpjson.Error(w, d.log, http.StatusConflict, errors.New("the web console is not running yet: try again in a moment"))
 	}
 }
 
@@ -117,7 +117,7 @@ func (n *Node) mayOperate(ctx context.Context, c *principal.Caller, change bool)
 		return err
 	}
 	if c.Account != string(first) {
-		return protocol.Errorf(http.StatusForbidden, access.CodeDenied, "Only users of the account that began the cluster can be its operators.")
+		return protocol.Errorf(http.StatusForbidden, access.CodeDenied, "Only users in the cluster's initial account can be operators.")
 	}
 	action := actionView
 	if change {
@@ -188,7 +188,7 @@ const longestShare = 12 * time.Hour
 func (n *Node) share(ctx context.Context, c *principal.Caller, in console.ShareRequest) (out console.Shared, err error) {
 	life := time.Duration(in.Seconds) * time.Second
 	if in.Bucket == "" || in.Key == "" || life < time.Second || life > longestShare {
-		return out, protocol.Errorf(http.StatusBadRequest, "InvalidArgument", "Give a bucket, a key, and a time of 1 second to 12 hours.")
+		return out, protocol.Errorf(http.StatusBadRequest, "InvalidArgument", "Specify a bucket, a key, and an expiration of 1 second to 12 hours.")
 	}
 	keys, err := n.who.tokens.ForLink(c, life)
 	if err != nil {

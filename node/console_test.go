@@ -170,7 +170,7 @@ func TestTheConsoleLetsInWhoProvesItself(t *testing.T) {
 			method, path, _ := strings.Cut(pattern, " ")
 			path = strings.NewReplacer("{account}", string(made.AccountID), "{id}", "x", "{name}", "x").Replace(path)
 			answer := tenant.wants(403, method, "/-/operate"+path, "{}")
-			if !strings.Contains(answer, "Only users of the account that began the cluster") {
+			if !strings.Contains(answer, "Only users in the cluster's initial account") {
 				t.Errorf("%s: %s", pattern, answer)
 			}
 		}

@@ -31,7 +31,7 @@ func (n *Node) traceFor(ctx context.Context, c *principal.Caller, from, to, port
 	err = n.control.View(func(v *fsm.View) error {
 		for i, s := range out.Steps {
 			if x, ok := fsm.VPCs.Get(v, s.VPC); ok && string(x.Account) != c.Account {
-				out.Steps[i] = fsm.TraceStep{Kind: fsm.StepOutside, Back: s.Back, Stops: s.Stops, Text: "A network of another account decides."}
+				out.Steps[i] = fsm.TraceStep{Kind: fsm.StepOutside, Back: s.Back, Stops: s.Stops, Text: "The result depends on a network in another account."}
 			}
 		}
 		return nil
@@ -56,7 +56,8 @@ func (n *Node) ownEnd(c *principal.Caller, end string) error {
 		return nil
 	})
 	if err == nil && string(owner) != c.Account {
-		err = protocol.Errorf(http.StatusBadRequest, "InvalidParameterValue", "%q is no end of a packet's way: give an instance or an interface of this account, or internet.", end)
+		err = protocol.Errorf(http.StatusBadRequest, "InvalidParameterValue", "Invalid source or destination %q. "+
+			"Specify an instance or a network interface in this account, or internet.", end)
 	}
 	return err
 }

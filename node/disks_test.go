@@ -72,7 +72,7 @@ func TestANodeGetsDisksAndLosesThem(t *testing.T) {
 			t.Fatalf("%+v %v", disks, err)
 		}
 	}
-	for dir, want := range map[string]string{a: "in use already", "relative": "give the whole path", filepath.Join(a, "none"): "no such directory"} {
+	for dir, want := range map[string]string{a: "already in use", "relative": "specify an absolute path", filepath.Join(a, "none"): "no such directory"} {
 		if _, err := change(admin.DiskAdd, dir); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", dir, err)
 		}
@@ -105,7 +105,7 @@ func TestANodeGetsDisksAndLosesThem(t *testing.T) {
 	if err := os.Mkdir(a, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := change(admin.DiskAdd, a); err == nil || !strings.Contains(err.Error(), "nothing is mounted there") {
+	if _, err := change(admin.DiskAdd, a); err == nil || !strings.Contains(err.Error(), "no disk is mounted at") {
 		t.Errorf("the directory below the mount is used: %v", err)
 	}
 	n.Stop()

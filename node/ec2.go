@@ -137,7 +137,7 @@ func (n *Node) variables(ctx context.Context, i fsm.Instance) ([]byte, error) {
 func (n *Node) scratchRoom() error {
 	space, err := vfs.OS{}.Space(string(n.dir))
 	if err == nil && space.Free < vfs.Reserve(space) {
-		err = fmt.Errorf("the disk of node %s is full: try again when it has room, or on another node", n.cfg.Node)
+		err = fmt.Errorf("the disk of node %s is full: free up space or use another node", n.cfg.Node)
 	}
 	return err
 }

@@ -28,7 +28,7 @@ const (
 type eventBridge struct{ now atomic.Pointer[events.Bridge] }
 
 // errNoEvents is the answer while the bridge does not run.
-var errNoEvents = errors.New("the events of this node are not served yet: try again in a moment")
+var errNoEvents = errors.New("events are not available on this node yet: try again in a moment")
 
 // ServeHTTP streams events.
 func (e *eventBridge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -119,14 +119,14 @@ func (n *Node) natsURL() string {
 func (n *Node) natsNodes() []events.Node {
 	members, err := n.keptMembers()
 	if err != nil {
-		n.log.Warn("the members are not known to the events' bridge", "err", err)
+		n.log.Warn("event bridge cannot list members", "err", err)
 		return nil
 	}
 	out := make([]events.Node, 0, len(members))
 	for _, m := range members {
 		host, _, err := net.SplitHostPort(m.Addr)
 		if err != nil {
-			n.log.Warn("a member's address is not known to the events' bridge", "node", m.ID, "err", err)
+			n.log.Warn("event bridge cannot resolve a member's address", "node", m.ID, "err", err)
 			continue
 		}
 		out = append(out, events.Node{

@@ -28,7 +28,7 @@ func (n *Node) lifecycleDay() (day time.Duration) {
 		return err
 	})
 	if err != nil {
-		n.log.Warn("the length of a day in lifecycle rules is not known", "err", err)
+		n.log.Warn("cannot read the day length for lifecycle rules", "err", err)
 		return 0
 	}
 	return day

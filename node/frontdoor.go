@@ -99,7 +99,7 @@ func (n *Node) listenAlso(out []awsd.Listener) []awsd.Listener {
 	addr := net.JoinHostPort(n.cfg.AlsoBind, cluster.APIPort)
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		n.log.Info("the AWS API does without its other address", "address", addr, "err", err)
+		n.log.Info("the AWS API cannot listen on its secondary address", "address", addr, "err", err)
 		return out
 	}
 	n.alsoAt.Store(&addr)

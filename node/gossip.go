@@ -26,7 +26,7 @@ func (n *Node) openGossip(ctx context.Context) error {
 	}
 	archs, err := limits.Archs(ctx)
 	if err != nil {
-		n.log.Warn("this node emulates no guests of an architecture that it should", "cause", err)
+		n.log.Warn("cannot emulate a configured architecture", "cause", err)
 	}
 	if n.guests.none = n.whyNoGuests(); n.guests.none != "" {
 		limits.VCPUs = 0 // for older versions, which do not read the reason
@@ -52,7 +52,7 @@ func (n *Node) alive(node fsm.NodeID) bool { return n.gossip.Alive(node) }
 func (n *Node) offerGPUs() map[string]int {
 	var err error
 	if n.guests.gpus, err = n.cfg.GPUs.Usable(); err != nil {
-		n.log.Warn("instances do not get all GPUs of this node: `hive doctor` says what to do", "cause", err)
+		n.log.Warn("some GPUs on this node are unavailable to instances: run `hive doctor`", "cause", err)
 	}
 	counts := map[string]int{}
 	for family, addresses := range n.guests.gpus {
@@ -67,7 +67,7 @@ func (n *Node) announce(change func(*gossip.Meta)) error {
 	defer n.announcing.Unlock()
 	self, ok := n.gossip.Member(n.cfg.Node)
 	if !ok {
-		return errors.New("gossip does not know this node yet")
+		return errors.New("this node has not joined gossip yet")
 	}
 	change(&self.Meta)
 	return n.gossip.Update(self.Meta)

@@ -52,13 +52,13 @@ func (h *lateHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		(*to).ServeHTTP(w, r)
 		return
 	}
-	http.Error(w, "this service of the node does not run yet", http.StatusServiceUnavailable)
+	http.Error(w, "this service is not running on the node yet", http.StatusServiceUnavailable)
 }
 
 func (h *lateHandler) set(to http.Handler) { h.to.Store(&to) }
 
 // errNoGuests is the answer of a node that runs no instances.
-var errNoGuests = errors.New("this node runs no instances: it lacks the capability ec2 or vpc, or its services do not run yet")
+var errNoGuests = errors.New("this node cannot run instances: it lacks the ec2 or vpc capability, or its services are not running yet")
 
 // forget removes the services when they have ended.
 func (g *guests) forget() {
@@ -111,9 +111,9 @@ func (n *Node) whyNoGuests() string {
 		return ""
 	}
 	n.guests.noNet.Store(&err)
-	n.log.Warn("this node runs no instances, for it cannot make networks", "cause", err)
+	n.log.Warn("this node cannot run instances because it cannot create networks", "cause", err)
 	if os.Geteuid() != 0 {
-		return "its daemon does not run as root"
+		return "its daemon is not running as root"
 	}
 	return "it cannot create networks (see hive doctor)"
 }

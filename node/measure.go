@@ -37,7 +37,7 @@ func (n *Node) measure(ctx context.Context) error {
 		}
 		// A second copy may be impossible for a while. The points are on this node then.
 		if err := n.points.Put(ctx, all); err != nil && !errors.Is(err, points.ErrOneCopy) && !errors.Is(err, points.ErrClosed) && ctx.Err() == nil {
-			n.log.Warn("the metrics of instances cannot be kept", "err", err)
+			n.log.Warn("cannot store instance metrics", "err", err)
 		}
 	}
 }

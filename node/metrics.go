@@ -19,7 +19,7 @@ func (n *Node) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	given, bearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !bearer || !n.mayScrape(r.Context(), given) {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="hive metrics"`)
-		http.Error(w, "the metrics need the token that `hive metrics token` prints", http.StatusUnauthorized)
+		http.Error(w, "a bearer token is required: get it with `hive metrics token`", http.StatusUnauthorized)
 		return
 	}
 	n.sendMetrics(w, r)
@@ -51,7 +51,7 @@ func (n *Node) isScrapeToken(given string) bool {
 		return err
 	})
 	if err != nil {
-		n.log.Warn("the token of the metrics cannot be read", "err", err)
+		n.log.Warn("cannot read the metrics token", "err", err)
 		return false
 	}
 	a, b := sha256.Sum256(want), sha256.Sum256([]byte(given))
@@ -89,7 +89,7 @@ func (n *Node) page(now time.Time) *metrics.Page {
 	n.tellVolumes(p)
 	n.tellGuests(p)
 	if err := metrics.TellProcess(p); err != nil {
-		n.log.Warn("some metrics of the process are missing", "err", err)
+		n.log.Warn("some process metrics are missing", "err", err)
 	}
 	if err := p.Err(); err != nil {
 		n.log.Error("some metrics are missing", "err", err)

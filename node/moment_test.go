@@ -81,7 +81,7 @@ func TestADeletedBucketIsBackAsItWasBefore(t *testing.T) {
 	save()
 
 	at := archive.Directory(dir)
-	if _, err := archive.ChooseAt(ctx, at, archive.Latest, time.Now().Add(time.Hour)); !errors.Is(err, archive.ErrMoment) || !strings.Contains(err.Error(), "every moment of") {
+	if _, err := archive.ChooseAt(ctx, at, archive.Latest, time.Now().Add(time.Hour)); !errors.Is(err, archive.ErrMoment) || !strings.Contains(err.Error(), "at any point in time from") {
 		t.Errorf("a moment to come: %v", err)
 	}
 	m, err := archive.ChooseAt(ctx, at, archive.Latest, before)

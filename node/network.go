@@ -75,7 +75,7 @@ func (n *Node) tellEncrypts(on bool) {
 	// Unsupervised: gossip is fail-stop.
 	go func() {
 		if err := n.announce(func(m *gossip.Meta) { m.Encrypts = on }); err != nil {
-			n.log.Warn("the others do not know yet whether this node encrypts", "encrypts", on, "err", err)
+			n.log.Warn("cannot publish this node's encryption status yet", "encrypts", on, "err", err)
 		}
 	}()
 }
@@ -119,7 +119,7 @@ func (n *Node) underlay() map[fsm.NodeID]vpc.Underlay {
 		if err != nil {
 			found, err := net.LookupIP(host)
 			if err != nil || len(found) == 0 {
-				n.log.Warn("a member has no address that a network can reach", "node", m.Node, "host", host, "err", err)
+				n.log.Warn("a member has no routable address", "node", m.Node, "host", host, "err", err)
 				continue
 			}
 			addr, _ = netip.AddrFromSlice(found[0])

@@ -41,7 +41,7 @@ func (n *Node) runNotifier(objects *s3.Service) func(context.Context) error {
 func (x *notifications) test(ctx context.Context, target fsm.NotificationTarget) error {
 	worker := x.now.Load()
 	if worker == nil {
-		return errors.New("the services of this node do not run yet: try again in a moment")
+		return errors.New("this node's services are not running yet: try again in a moment")
 	}
 	return worker.Test(ctx, target)
 }

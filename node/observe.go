@@ -89,9 +89,9 @@ func (n *Node) observeRaw(ctx context.Context, node fsm.NodeID, what string, in 
 	case http.StatusOK:
 		return resp.Body, nil
 	case http.StatusNotFound:
-		err = fmt.Errorf("%s has an older version that cannot tell: upgrade it", node)
+		err = fmt.Errorf("%s runs an older version that does not support this request: upgrade it", node)
 	default:
-		err = fmt.Errorf("%s answers %s", node, resp.Status)
+		err = fmt.Errorf("%s returned %s", node, resp.Status)
 	}
 	_ = resp.Body.Close() // nothing in it matters
 	return nil, err
@@ -153,7 +153,7 @@ func (d *daemon) files(ctx context.Context) admin.NodeFiles {
 		},
 		"log.txt": func(context.Context) ([]byte, error) {
 			if d.opts.LogEnd == nil {
-				return nil, errors.New("the log is not kept")
+				return nil, errors.New("the log is not retained")
 			}
 			return d.opts.LogEnd()
 		},

@@ -97,7 +97,7 @@ func (s self) Stop() { s.d.stop() }
 func (n *Node) tenants() (operator.Compute, operator.Objects, error) {
 	compute, objects := n.compute.Load(), n.objects.Load()
 	if compute == nil || objects == nil {
-		return nil, nil, errors.New("the services of this node do not run yet: try again in a moment")
+		return nil, nil, errors.New("this node's services are not running yet: try again in a moment")
 	}
 	return compute, objects, nil
 }

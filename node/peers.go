@@ -83,7 +83,7 @@ func (n *Node) groupOf(id fsm.GroupID) (*group, error) {
 			return g, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no group %q", id)
+	return nil, fmt.Errorf("unknown Raft group %q", id)
 }
 
 // Handlers for such calls by other nodes.

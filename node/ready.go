@@ -59,7 +59,7 @@ func (h *hope) check(now time.Time) error {
 	if h.ctx.Err() == nil {
 		return nil
 	}
-	return fmt.Errorf("no leader is known for %v: this node reaches too few of the others", now.Sub(h.lost).Round(time.Second))
+	return fmt.Errorf("no leader is known for %v: this node cannot reach a quorum", now.Sub(h.lost).Round(time.Second))
 }
 
 // within derives a context that is also cancelled when the group has lacked a leader for cutOffAfter.

@@ -101,7 +101,7 @@ func (r *replicator) caller(ctx context.Context, o *s3.Original) (*principal.Cal
 	err := r.who.authorizer.Authorize(ctx, s3api.API().Service, &own, []protocol.Access{{
 		Action: "s3:GetObjectVersionForReplication", Resource: "arn:aws:s3:::" + string(o.Bucket) + "/" + o.Key,
 	}})
-	return &own, notAllowed(err, "SrcGetObjectNotPermitted", "the role "+role+" needs the permission s3:GetObjectVersionForReplication for the originals")
+	return &own, notAllowed(err, "SrcGetObjectNotPermitted", "the role "+role+" needs the permission s3:GetObjectVersionForReplication on the source objects")
 }
 
 // notAllowed turns a denial into an error that says what to do.
@@ -129,7 +129,7 @@ func (r *replicator) open(o *s3.Original, c *principal.Caller) (*replicate.Clien
 	case here:
 		return &replicate.Client{HTTP: replicate.Here{Handler: r.here, Caller: c}, Endpoint: "http://localhost", Bucket: string(to), Region: r.cfg.Region, Clock: r.clock.Now, Here: true}, nil
 	case target.Rev == 0:
-		return nil, &replicate.Denial{Reason: "DstBucketNotFound", Advice: "the destination " + string(to) + " is neither a bucket of this cluster nor a target of `hive replication-target list`"}
+		return nil, &replicate.Denial{Reason: "DstBucketNotFound", Advice: "the destination " + string(to) + " is neither a bucket of this cluster nor a target in `hive replication-target list`"}
 	}
 	key := fsm.NewTargetKey(target.Account, to)
 	r.mu.Lock()
@@ -157,7 +157,7 @@ func (n *Node) dialTarget(t fsm.ReplicationTarget) (*replicate.Client, error) {
 	if t.CA != "" {
 		roots := x509.NewCertPool()
 		if !roots.AppendCertsFromPEM([]byte(t.CA)) {
-			return nil, errors.New("the CA of the replication target is no certificate")
+			return nil, errors.New("the CA of the replication target is not a valid certificate")
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	}

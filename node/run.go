@@ -214,10 +214,10 @@ func (d *daemon) clearEvicted() error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	if err := lease.ClearHost(ctx, d.opts.Dir, d.log); err != nil {
-		return fmt.Errorf("stop the guests of a node that is no member: %w", err)
+		return fmt.Errorf("stop the instances of a removed node: %w", err)
 	}
 	return nil
 }
 
 // ErrRestart is Run's answer when the node is to begin again, with the program that is installed by then.
-var ErrRestart = errors.New("the node begins again")
+var ErrRestart = errors.New("the node is restarting")

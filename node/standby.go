@@ -6,7 +6,8 @@ import (
 	"hive/fsm"
 )
 
-var errStandby = errors.New("this cluster is restored from a backup and in standby: see `hive backup promote --help`")
+var errStandby = errors.New("this cluster was restored from a backup and is in standby: " +
+	"see `hive backup promote --help`")
 
 // checkPromoted returns errStandby while the cluster must not contact what it shares with its original.
 func (n *Node) checkPromoted() error {

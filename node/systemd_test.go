@@ -63,7 +63,7 @@ func TestSystemdHearsWhenANodeServesHangsAndStops(t *testing.T) {
 	if err := os.Rename(socket, socket+".away"); err != nil {
 		t.Fatal(err)
 	}
-	s.await("STATUS=the daemon does not answer")
+	s.await("STATUS=the daemon is not responding")
 	if err := os.Rename(socket+".away", socket); err != nil {
 		t.Fatal(err)
 	}

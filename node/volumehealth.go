@@ -33,7 +33,7 @@ func (s stalledVolumes) ask(ctx context.Context) ec2.Stalled {
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				s.n.log.Debug("a node does not tell of its volumes", "node", node, "cause", err)
+				s.n.log.Debug("cannot query a node's volume health", "node", node, "cause", err)
 				out.Unknown = append(out.Unknown, node)
 				return
 			}
@@ -52,7 +52,7 @@ func (s stalledVolumes) members() (out []fsm.NodeID) {
 		return nil
 	})
 	if err != nil {
-		s.n.log.Debug("members are not known", "cause", err) // the request itself fails for the same reason
+		s.n.log.Debug("cannot list members", "cause", err) // the request itself fails for the same reason
 	}
 	return out
 }
@@ -62,12 +62,12 @@ func (s stalledVolumes) add(out map[fsm.VolumeID]ec2.Stall, troubles []ebs.Volum
 	for _, t := range troubles {
 		switch t.Kind {
 		case ebs.WritesWait:
-			out[t.Volume] = ec2.Stall{Since: t.Since, Reason: "Writes wait until there is room for them. They go on by themselves once something has been deleted or room has been added."}
+			out[t.Volume] = ec2.Stall{Since: t.Since, Reason: "Writes are blocked because there is no free space. They resume automatically after data is deleted or capacity is added."}
 		case ebs.FlushesWait:
-			out[t.Volume] = ec2.Stall{Since: t.Since, Reason: "Writes wait until a majority of the nodes that keep them answers again."}
+			out[t.Volume] = ec2.Stall{Since: t.Since, Reason: "Writes are blocked until a quorum of the volume's log replicas is reachable."}
 		case ebs.DiskHangs:
 			for _, id := range s.servedBy(t.Node) {
-				out[id] = ec2.Stall{Since: t.Since, Reason: "Writes wait for a disk that does not answer."}
+				out[id] = ec2.Stall{Since: t.Since, Reason: "Writes are blocked by a disk that is not responding."}
 			}
 		}
 	}
@@ -84,7 +84,7 @@ func (s stalledVolumes) servedBy(node fsm.NodeID) (out []fsm.VolumeID) {
 		return nil
 	})
 	if err != nil {
-		s.n.log.Debug("volumes are not known", "cause", err)
+		s.n.log.Debug("cannot list volumes", "cause", err)
 	}
 	return out
 }

@@ -85,7 +85,7 @@ type applier struct {
 func newApplier(m *fsm.Machine, fail func(error)) (*applier, error) {
 	var run [8]byte
 	if _, err := rand.Read(run[:]); err != nil {
-		return nil, fmt.Errorf("number of this run: %w", err)
+		return nil, fmt.Errorf("generate run ID: %w", err)
 	}
 	a := &applier{
 		machine: m, fail: fail, run: binary.BigEndian.Uint64(run[:]),

@@ -79,7 +79,7 @@ func CheckChange(members []Member, c Change) (Effect, error) {
 		return e, fmt.Errorf("%w: %d of %d voters are alive, %d must agree to a change", ErrQuorum,
 			e.AliveBefore, e.VotersBefore, e.QuorumBefore)
 	case e.SpareAfter < 0:
-		return e, fmt.Errorf("%w: %d of %d voters would be alive, of %d that must agree", ErrQuorum,
+		return e, fmt.Errorf("%w: %d of %d voters would be alive, but the quorum is %d", ErrQuorum,
 			e.AliveAfter, e.VotersAfter, e.QuorumAfter)
 	}
 	return e, nil
@@ -131,7 +131,7 @@ func apply(members []Member, c Change) ([]Member, error) {
 			return nil, fmt.Errorf("%w: %s", ErrNotMember, c.Node)
 		}
 	default:
-		return nil, fmt.Errorf("%q is not a change of membership", c.Op)
+		return nil, fmt.Errorf("%q is not a valid membership change", c.Op)
 	}
 	return out, nil
 }

@@ -110,9 +110,9 @@ func (c *Config) defaults() {
 func (c *Config) validate() error {
 	switch {
 	case c.Group == "" || c.Node == "" || c.Dir == "" || c.BootID == "":
-		return errors.New("group, node, directory and boot id must be given")
+		return errors.New("group, node, directory and boot ID are required")
 	case c.Dial == nil || c.Listener == nil || c.HTTP == nil || c.Log == nil:
-		return errors.New("dial, listener, HTTP client and log must be given")
+		return errors.New("dial, listener, HTTP client and log are required")
 	}
 	if err := raft.ValidateConfig(c.raft()); err != nil {
 		return fmt.Errorf("timing: %w", err)

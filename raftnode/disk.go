@@ -44,7 +44,7 @@ type DiskError struct {
 }
 
 func (e *DiskError) Error() string {
-	what := "has not answered"
+	what := "has not responded"
 	if e.Full {
 		what = "has been full"
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrCut means that the log does not go back as far as it was asked for, because a snapshot has taken the place of its beginning.
-var ErrCut = errors.New("the log has been cut")
+var ErrCut = errors.New("the log has been compacted")
 
 // Entries hands the commands behind an entry that are committed, and have come by here, to yield in order. It returns the index up to which
 // they are complete. It reads this node's log, and neither the group nor its callers wait for it.

@@ -13,7 +13,7 @@ var (
 	ErrStopped = errors.New("group has stopped")
 	// ErrReplaying is a state that was built again from a snapshot and has not yet reached what it was
 	// before the node went down: to show it would be to go back in time.
-	ErrReplaying = errors.New("the state is being built again from the log")
+	ErrReplaying = errors.New("the state is being rebuilt from the log")
 	// ErrQuorum is a change of membership that would leave the group without a living majority.
 	ErrQuorum = errors.New("the change would lose quorum")
 	// ErrStale is a change of membership that was decided on another configuration than the present one.
@@ -28,15 +28,15 @@ var (
 	ErrLogMissing   = errors.New("the log file is missing")
 	ErrLogTruncated = errors.New("the log file is truncated")
 	ErrLogCorrupt   = errors.New("the log file is corrupt")
-	ErrStateLost    = errors.New("state is lost that no snapshot and no log entry here holds")
+	ErrStateLost    = errors.New("state is lost and cannot be rebuilt from local snapshots or the log")
 	ErrWrongDir     = errors.New("the directory belongs to another node or group")
 	ErrInUse        = errors.New("the directory is in use by another process")
 	// ErrOldCopy is Run's answer: the other members know it.
-	ErrOldCopy = errors.New("the directory is an older copy of this node's")
+	ErrOldCopy = errors.New("the data directory is an older copy of this node's data")
 )
 
 // errNotLeader is the answer of a node that does not lead, or not in the term that was asked for.
 var errNotLeader = errors.New("not the leader")
 
 // errUnreached is a member that the leader's heartbeats do not reach.
-var errUnreached = errors.New("the leader's heartbeats do not reach it")
+var errUnreached = errors.New("the node is not receiving the leader's heartbeats")

@@ -31,7 +31,7 @@ const (
 func Found(cfg Config, state io.Reader, end Position) (err error) {
 	final := cfg.Dir
 	if _, err := os.Lstat(final); !errors.Is(err, os.ErrNotExist) {
-		return errors.Join(fmt.Errorf("raft group %s: %s is there already", cfg.Group, final), err)
+		return errors.Join(fmt.Errorf("raft group %s: %s already exists", cfg.Group, final), err)
 	}
 	cfg.Dir = final + dirNew
 	if err := os.RemoveAll(cfg.Dir); err != nil { // of an interrupted attempt

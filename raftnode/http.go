@@ -160,7 +160,7 @@ func (g *Group) serve(w http.ResponseWriter, r *http.Request, op func(body []byt
 	}
 	w.Header().Set("Content-Type", contentType)
 	if _, err := w.Write(out); err != nil {
-		g.cfg.Log.Debug("answer was not taken", "group", g.cfg.Group, "cause", err)
+		g.cfg.Log.Debug("cannot send response", "group", g.cfg.Group, "cause", err)
 	}
 }
 

@@ -93,7 +93,7 @@ func (g *Group) ProposeEverywhere(ctx context.Context, cmd fsm.Command) error {
 	}
 	if err != nil {
 		//nolint:errorlint // of a proposal that is recorded, errors.Is must not find ErrNoLeader
-		return fmt.Errorf("%w: recorded, but other nodes may not know yet: %v", ErrUnknownOutcome, err)
+		return fmt.Errorf("%w: recorded, but other nodes may not have applied it yet: %v", ErrUnknownOutcome, err)
 	}
 	return nil
 }

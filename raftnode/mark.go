@@ -64,7 +64,7 @@ func (g *Group) loadMarks(members raft.Configuration) (*marks, error) {
 		return nil, err
 	default:
 		if m.of, err = decodeMarks(raw); err != nil {
-			g.cfg.Log.Warn("what this node knew of the others' logs is lost", "group", g.cfg.Group, "cause", err)
+			g.cfg.Log.Warn("the saved log positions of peers are lost", "group", g.cfg.Group, "cause", err)
 		}
 	}
 	m.keep(members)
@@ -141,7 +141,7 @@ func (g *Group) keepMarks(l *live) {
 		}
 		err := g.saveMarks()
 		if err != nil && !told {
-			g.cfg.Log.Warn("what this node knows of the others' logs is not saved", "group", g.cfg.Group, "cause", err)
+			g.cfg.Log.Warn("cannot save the log positions of peers", "group", g.cfg.Group, "cause", err)
 		}
 		told = err != nil
 		select {
@@ -229,7 +229,7 @@ func (g *Group) askMark(ctx context.Context, node fsm.NodeID) error {
 		return err
 	}
 	if g.opened.before(had) {
-		err := fmt.Errorf("%w: %s remembers entry %d in term %d, the directory ends at entry %d in term %d; %s",
+		err := fmt.Errorf("%w: %s has seen entry %d in term %d, but the data directory ends at entry %d in term %d; %s",
 			ErrOldCopy, node, had.Index, had.Term, g.opened.Index, g.opened.Term, remedyOldCopy)
 		g.fail(err)
 		return err

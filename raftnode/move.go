@@ -136,7 +136,7 @@ func (s *logStore) appendJournal(sealed []raft.Log) (done bool, err error) {
 		if err := s.arm(); noRoom(err) {
 			return false, nil // bolt may have room in its file
 		} else if err != nil {
-			return false, fmt.Errorf("begin a journal: %w", err)
+			return false, fmt.Errorf("create a journal: %w", err)
 		}
 	}
 	if !s.journal.fits(size) {
@@ -330,7 +330,7 @@ func (s *logStore) openJournal() error {
 		return err
 	}
 	if s.young.moved == 0 {
-		return fmt.Errorf("%w: it does not know its journal", ErrLogCorrupt)
+		return fmt.Errorf("%w: it has no record of its journal", ErrLogCorrupt)
 	}
 	r, err := s.journal.recover(s.young.moved)
 	if err != nil {
@@ -343,7 +343,7 @@ func (s *logStore) openJournal() error {
 	if n := len(r.entries); n > 0 && r.entries[0].Index == s.last+1 && s.last > 0 {
 		last = r.entries[n-1].Index
 	} else if n > 0 {
-		return fmt.Errorf("%w: it ends at entry %d, the journal begins at %d", ErrLogCorrupt, s.last, r.entries[0].Index)
+		return fmt.Errorf("%w: it ends at entry %d, but the journal starts at %d", ErrLogCorrupt, s.last, r.entries[0].Index)
 	}
 	if r.synced > last {
 		return fmt.Errorf("%w: entries %d to %d of the journal cannot be read", ErrLogCorrupt, last+1, r.synced)

@@ -40,9 +40,9 @@ const (
 )
 
 const (
-	remedyJoin    = "remove the node from the cluster and let it join again with an empty directory"
+	remedyJoin    = "remove the node from the cluster and rejoin it with an empty data directory"
 	remedy        = remedyJoin + ", or restore the directory"
-	remedyOldCopy = remedyJoin + ", or put the directory back that it last ran with"
+	remedyOldCopy = remedyJoin + ", or restore its most recent data directory"
 )
 
 // marker says whose a directory is.
@@ -60,8 +60,8 @@ type marker struct {
 }
 
 const (
-	remedyJournal = " (it was killed under a later version of hive: start and stop it once with that one)"
-	remedyPacks   = " (its log has the format of a later version of hive: upgrade this node)"
+	remedyJournal = " (it was killed while running a later version of Hive: start and stop it once with that version)"
+	remedyPacks   = " (its log was written by a later version of Hive: upgrade this node)"
 )
 
 func (g *Group) open() (err error) {
@@ -226,7 +226,7 @@ func checkLogFile(path string, known bool) error {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
 		if known {
-			return fmt.Errorf("%w: this node has voted and cannot know how: %s", ErrLogMissing, remedy)
+			return fmt.Errorf("%w: the record of this node's vote is lost: %s", ErrLogMissing, remedy)
 		}
 		return nil
 	}
@@ -349,7 +349,7 @@ func (g *Group) reconcile() (base raft.SnapshotMeta, err error) {
 	}
 	applied, end := g.machine.Applied(), max(g.store.last, base.Index)
 	if applied > end {
-		return base, fmt.Errorf("%w: the state is of entry %d, log and snapshot end at %d; %s", ErrStateLost, applied, end, remedy)
+		return base, fmt.Errorf("%w: the state is at entry %d, but the log and snapshot end at %d; %s", ErrStateLost, applied, end, remedy)
 	}
 	if first > base.Index+1 {
 		if base, err = g.snapshotAgain(first, damaged); err != nil {
@@ -374,7 +374,7 @@ func (g *Group) reconcile() (base raft.SnapshotMeta, err error) {
 // snapshotAgain makes a snapshot of a whole state in place of damaged ones, where the log begins at first
 // behind them. It needs to know the membership: from the log, or from what describes the damaged one.
 func (g *Group) snapshotAgain(first uint64, damaged *raft.SnapshotMeta) (raft.SnapshotMeta, error) {
-	lost := fmt.Errorf("%w: the log begins at %d, and no snapshot that ends before it can be read; %s", ErrStateLost, first, remedy)
+	lost := fmt.Errorf("%w: the log starts at %d, and no readable snapshot covers the earlier entries; %s", ErrStateLost, first, remedy)
 	index := min(g.machine.Applied(), g.store.last)
 	if g.machine.Rebuilt() || index < first {
 		return raft.SnapshotMeta{}, lost
@@ -395,7 +395,8 @@ func (g *Group) snapshotAgain(first uint64, damaged *raft.SnapshotMeta) (raft.Sn
 	if len(meta.Configuration.Servers) == 0 {
 		return meta, lost
 	}
-	g.cfg.Log.Warn("damaged snapshots are replaced by one of the state", "group", g.cfg.Group, "index", index)
+	g.cfg.Log.Warn("replacing corrupt snapshots with a snapshot of the current state",
+		"group", g.cfg.Group, "index", index)
 	return meta, g.writeSnapshot(&meta)
 }
 
@@ -431,12 +432,13 @@ func (g *Group) newestSnapshot() (meta raft.SnapshotMeta, holds uint64, damaged 
 		if holds, err = g.snapshotIndex(newest.ID); err == nil {
 			return *newest, holds, damaged, nil
 		}
-		g.cfg.Log.Error("snapshot is damaged and put aside", "group", g.cfg.Group, "snapshot", newest.ID, "cause", err)
+		g.cfg.Log.Error("snapshot is corrupt; moving it aside",
+			"group", g.cfg.Group, "snapshot", newest.ID, "cause", err)
 		if damaged == nil {
 			damaged = newest
 		}
 		if err := g.putAside(newest.ID); err != nil {
-			return meta, 0, damaged, fmt.Errorf("put snapshot %s aside: %w", newest.ID, err)
+			return meta, 0, damaged, fmt.Errorf("move snapshot %s aside: %w", newest.ID, err)
 		}
 	}
 }

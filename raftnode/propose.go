@@ -133,7 +133,7 @@ func (g *Group) proposeTo(ctx context.Context, l *live, v raftView, p *proposal)
 			return true, nil
 		}
 		if got.status == isInvalid {
-			return false, fmt.Errorf("%s refuses the command: %s", v.leader, got.resource)
+			return false, fmt.Errorf("%s rejected the command: %s", v.leader, got.resource)
 		}
 		// The leader, or the way to it, was lost: what became of the proposal is known once a leader of a later
 		// term has answered a read, or, while the same one leads, by asking it again.
@@ -145,7 +145,7 @@ func (g *Group) proposeTo(ctx context.Context, l *live, v raftView, p *proposal)
 			return true, nil
 		}
 		if time.Now().After(until) || got.status == isForgotten {
-			return false, fmt.Errorf("%w: %s does not answer", ErrUnknownOutcome, v.leader)
+			return false, fmt.Errorf("%w: %s is not responding", ErrUnknownOutcome, v.leader)
 		}
 	}
 }
@@ -179,7 +179,7 @@ func (g *Group) await(ctx context.Context, l *live, v raftView, p *proposal, ite
 // leader's answer stands for the local one.
 func (g *Group) reach(ctx context.Context, p *proposal, got verdict) error {
 	if err := g.applier.reach(ctx, got.index); err != nil {
-		return fmt.Errorf("%w: recorded, but not here yet: %w", ErrUnknownOutcome, err)
+		return fmt.Errorf("%w: recorded, but not yet applied on this node: %w", ErrUnknownOutcome, err)
 	}
 	g.applier.settled()
 	select {
@@ -207,7 +207,7 @@ func (g *Group) settle(ctx context.Context, l *live, p *proposal) (settled bool,
 	default:
 	}
 	if p.restores != g.applier.restores.Load() {
-		return false, 0, fmt.Errorf("%w: this node was given a snapshot meanwhile", ErrUnknownOutcome)
+		return false, 0, fmt.Errorf("%w: this node installed a snapshot in the meantime", ErrUnknownOutcome)
 	}
 	return false, at.term, nil
 }

@@ -149,7 +149,7 @@ func (g *Group) Run(ctx context.Context) error {
 	l.wg.Wait()
 	g.applier.flush()
 	if lost := g.saveMarks(); lost != nil {
-		g.cfg.Log.Warn("what this node knows of the others' logs is not saved", "group", g.cfg.Group, "cause", lost)
+		g.cfg.Log.Warn("cannot save the log positions of peers", "group", g.cfg.Group, "cause", lost)
 	}
 	if err != nil {
 		return fmt.Errorf("raft group %s: %w", g.cfg.Group, err)
@@ -229,7 +229,7 @@ func (g *Group) handOver(l *live) {
 		return
 	}
 	if err := l.raft.LeadershipTransfer().Error(); err != nil {
-		g.cfg.Log.Info("leadership was not handed over", "group", g.cfg.Group, "cause", err)
+		g.cfg.Log.Info("leadership transfer failed", "group", g.cfg.Group, "cause", err)
 	}
 }
 
@@ -394,7 +394,7 @@ func (g *Group) diskChanged(trouble error) {
 	if trouble != nil {
 		g.cfg.Log.Error("this node cannot lead", "group", g.cfg.Group, "cause", trouble)
 	} else {
-		g.cfg.Log.Info("the disk has answered", "group", g.cfg.Group)
+		g.cfg.Log.Info("the disk is responding again", "group", g.cfg.Group)
 	}
 }
 

@@ -208,12 +208,12 @@ func (g *Group) askVoters(ctx context.Context, l *live, term uint64) error {
 				return nil
 			}
 		case <-timeout.C:
-			return fmt.Errorf("%w: no majority answers", errNotLeader)
+			return fmt.Errorf("%w: a majority of voters is unreachable", errNotLeader)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	return fmt.Errorf("%w: no majority answers", errNotLeader)
+	return fmt.Errorf("%w: a majority of voters is unreachable", errNotLeader)
 }
 
 // probe reports whether a voter still follows this node in term.

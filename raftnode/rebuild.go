@@ -30,12 +30,12 @@ func (g *Group) mendState(l *live) {
 
 // rebuildState builds the state again from the newest snapshot and the log. Nothing is applied meanwhile.
 func (g *Group) rebuildState(cause error) error {
-	trouble := fmt.Errorf("the state is built again since %s, for its file was damaged: %w", time.Now().UTC().Format(time.RFC3339), cause)
+	trouble := fmt.Errorf("rebuilding the state since %s because its file was corrupt: %w", time.Now().UTC().Format(time.RFC3339), cause)
 	g.rebuilding.Store(&trouble)
 	defer g.rebuilding.Store(nil)
-	g.cfg.Log.Error("the state file is damaged and is built again from snapshot and log", "group", g.cfg.Group, "cause", cause)
+	g.cfg.Log.Error("the state file is corrupt; rebuilding it from the snapshot and log", "group", g.cfg.Group, "cause", cause)
 	if g.rebuilds++; g.rebuilds > maxRebuilds {
-		err := fmt.Errorf("the state file was damaged %d times in this run: the node's disk or memory cannot be trusted: %w", g.rebuilds, cause)
+		err := fmt.Errorf("the state file was corrupted %d times since startup: the node's disk or memory cannot be trusted: %w", g.rebuilds, cause)
 		g.fail(err)
 		return err
 	}
@@ -50,7 +50,7 @@ func (g *Group) rebuildState(cause error) error {
 	if err := g.machine.Rebuild(g.refill); err != nil {
 		return err
 	}
-	g.cfg.Log.Info("the state is whole again", "group", g.cfg.Group, "index", g.machine.Applied(), "took", time.Since(began))
+	g.cfg.Log.Info("state rebuilt", "group", g.cfg.Group, "index", g.machine.Applied(), "took", time.Since(began))
 	return nil
 }
 

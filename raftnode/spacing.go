@@ -22,7 +22,7 @@ func (g *Group) spaceSnapshots(l *live) {
 			err = l.raft.ReloadConfig(g.cfg.Snapshots.spaced(l.raft.ReloadableConfig(), records))
 		}
 		if err != nil && !errors.Is(err, fsm.ErrStateCorrupt) { // a damaged state is built again
-			g.cfg.Log.Warn("snapshots are not spaced out", "group", g.cfg.Group, "err", err)
+			g.cfg.Log.Warn("cannot adjust the snapshot threshold", "group", g.cfg.Group, "err", err)
 		}
 		select {
 		case <-tick.After(g.cfg.Snapshots.Interval):

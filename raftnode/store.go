@@ -431,7 +431,7 @@ func (s *logStore) contain(fn func() error) (err error) {
 	}()
 	err, ended := <-done
 	if !ended {
-		return errors.New("stopped by its store")
+		return errors.New("stopped after a storage failure")
 	}
 	return err
 }

@@ -123,7 +123,7 @@ func newTransport(s *streams, g *Group, l *live) *transport {
 
 var (
 	errOtherTerm = errors.New("heartbeat of another term")
-	errUnsettled = errors.New("the node has just started and neither votes nor takes entries yet")
+	errUnsettled = errors.New("the node is starting and cannot vote or accept entries yet")
 )
 
 // SetHeartbeatHandler lets handle see only heartbeats of the current term. The others are refused: an old

@@ -37,7 +37,8 @@ func (k *Control) CreateAccessPoint(ctx context.Context, c *principal.Caller, in
 			return nil, pointOwned.with("AccessPointName", p.Name)
 		}
 		if _, exists := fsm.Buckets.Read(d, label); exists { // clients would reach the bucket by the host of the access point
-			return nil, badPointName.says("The name is not available: there is a bucket " + string(label) + ", by whose name clients would reach this access point.")
+			return nil, badPointName.says("The name is not available: " +
+				"the existing bucket " + string(label) + " conflicts with the host name of this access point.")
 		}
 		b, exists := fsm.Buckets.Read(d, p.Bucket)
 		switch {
@@ -78,10 +79,11 @@ func (k *Control) newPoint(c *principal.Caller, in *s3control.CreateAccessPointI
 	}
 	name := aws.ToString(in.Name)
 	if !pointName.MatchString(name) || reservedBucketName(name) {
-		return p, badPointName.says("The specified access point name or account is not valid. Names have 3 to 50 lower-case letters, digits and hyphens.")
+		return p, badPointName.says("The specified access point name or account is not valid. " +
+			"Names must consist of 3 to 50 lowercase letters, digits and hyphens.")
 	}
 	if in.Scope != nil {
-		return p, invalidRequest.says("Only access points of directory buckets have a scope.")
+		return p, invalidRequest.says("Scope is supported only for access points of directory buckets.")
 	}
 	bucket, err := bucketName(in.Bucket)
 	if err != nil {
@@ -117,7 +119,7 @@ const (
 func newAlias(random io.Reader, name string) (string, error) {
 	raw := make([]byte, 25)
 	if _, err := io.ReadFull(random, raw); err != nil {
-		return "", fmt.Errorf("draw an alias: %w", err)
+		return "", fmt.Errorf("generate an alias: %w", err)
 	}
 	drawn := strings.ToLower(base32.StdEncoding.EncodeToString(raw))[:aliasDrawn]
 	name = strings.TrimRight(name[:min(len(name), maxAlias-len(fsm.AccessPointAlias)-aliasDrawn-1)], "-")

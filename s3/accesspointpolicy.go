@@ -20,7 +20,7 @@ import (
 func (k *Control) PutAccessPointPolicy(ctx context.Context, c *principal.Caller, in *s3control.PutAccessPointPolicyInput) (*s3control.PutAccessPointPolicyOutput, error) {
 	text := aws.ToString(in.Policy)
 	if len(text) > maxPolicy {
-		return nil, malformedPolicy.says(fmt.Sprintf("The policy has %d bytes: at most %d are allowed.", len(text), maxPolicy))
+		return nil, malformedPolicy.says(fmt.Sprintf("The policy is %d bytes long. The maximum is %d.", len(text), maxPolicy))
 	}
 	if advice := protocol.EncodingAdvice(text); advice != "" {
 		return nil, malformedPolicy.says("Policies must be valid JSON and the first byte must be '{'." + advice)

@@ -157,7 +157,7 @@ func (s *Service) discard(ctx context.Context, t target, blob stored) {
 		return
 	}
 	if _, err := s.cfg.Blobs.Delete(context.WithoutCancel(ctx), *blob.blob); err != nil {
-		s.cfg.Log.Warn("blob of a refused write stays until garbage is collected", "key", t.blobKey(), "blob", blob.blob.ID, "err", err)
+		s.cfg.Log.Warn("cannot delete the blob of a rejected write; leaving it for garbage collection", "key", t.blobKey(), "blob", blob.blob.ID, "err", err)
 	}
 }
 

@@ -110,7 +110,8 @@ func (s *Service) checkNamespace(c *principal.Caller, name string, asked types.B
 	switch asked {
 	case types.BucketNamespaceAccountRegional:
 		if !strings.HasSuffix(name, suffix) {
-			return badNamespace.says("The names of buckets in this account-regional namespace end in " + suffix + ".")
+			return badNamespace.says("The names of buckets in this account-regional namespace " +
+				"must end in " + suffix + ".")
 		}
 	case types.BucketNamespaceGlobal, "":
 		if reservedForm.MatchString(name) {

@@ -27,7 +27,7 @@ func (s *Service) PutBucketPolicy(ctx context.Context, c *principal.Caller, in *
 	}
 	text, name := aws.ToString(in.Policy), fsm.BucketName(*in.Bucket)
 	if len(text) > maxPolicy {
-		return nil, malformedPolicy.says(fmt.Sprintf("The policy has %d bytes: at most %d are allowed.", len(text), maxPolicy))
+		return nil, malformedPolicy.says(fmt.Sprintf("The policy is %d bytes long. The maximum is %d.", len(text), maxPolicy))
 	}
 	if advice := protocol.EncodingAdvice(text); advice != "" {
 		return nil, malformedPolicy.says("Policies must be valid JSON and the first byte must be '{'." + advice)

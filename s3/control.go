@@ -112,7 +112,8 @@ func (k *Control) retag(ctx context.Context, c *principal.Caller, account, arn *
 func (k *Control) tagged(ctx context.Context, c *principal.Caller, arn, account *string) (fsm.BucketName, fsm.AccountID, error) {
 	name, ok := strings.CutPrefix(aws.ToString(arn), bucketARN(""))
 	if !ok || strings.Contains(name, "/") {
-		return "", "", invalidRequest.says("Only buckets and access points have tags here: name them by their ARNs.")
+		return "", "", invalidRequest.says("Only buckets and access points can be tagged. " +
+			"Specify the ARN of a bucket or an access point.")
 	}
 	b, err := k.service.bucket(ctx, c, &name, account)
 	return fsm.BucketName(name), b.Owner, err

@@ -43,7 +43,7 @@ func (l *Lifecycle) cool(ctx context.Context, i int, g Group) {
 			if err := c.pass(ctx); err == nil {
 				done = now
 			} else if ctx.Err() == nil {
-				l.Objects.cfg.Log.Warn("not all cold objects were moved: the next pass continues", "index", i, "err", err)
+				l.Objects.cfg.Log.Warn("some objects were not moved to cold storage; will retry in the next pass", "index", i, "err", err)
 			}
 		}
 		select {
@@ -78,7 +78,7 @@ func (c *cooling) pass(ctx context.Context) error {
 		return failed == nil
 	})
 	if c.blobs > 0 {
-		c.s.cfg.Log.Info("objects of cold storage classes have moved to the cold places", "blobs", c.blobs, "bytes", c.bytes)
+		c.s.cfg.Log.Info("objects moved to cold storage", "blobs", c.blobs, "bytes", c.bytes)
 	}
 	return errors.Join(err, failed)
 }
@@ -125,7 +125,7 @@ func (c *cooling) version(ctx context.Context, x version) error {
 			return nil
 		case errors.Is(err, shard.ErrLost):
 			bucket, key := x.id.Split()
-			c.s.cfg.Log.Warn("a cold object cannot be read, and stays where it is", "bucket", bucket, "key", key, "err", err)
+			c.s.cfg.Log.Warn("cannot read object; not moving it to cold storage", "bucket", bucket, "key", key, "err", err)
 			return nil
 		case err != nil:
 			return err

@@ -29,7 +29,7 @@ func copySource(header *string) (bucket, key, version string, err error) {
 		return "", "", "", invalidArgument.says("Invalid copy source object key", "ArgumentName", "x-amz-copy-source", "ArgumentValue", "x-amz-copy-source")
 	}
 	if strings.HasPrefix(bucket, "arn:") {
-		return "", "", "", badCopySource("Access points are not supported: name the source bucket and key.")
+		return "", "", "", badCopySource("Access points are not supported: specify the source bucket and key.")
 	}
 	if versioned {
 		id, ok := strings.CutPrefix(query, "versionId=")

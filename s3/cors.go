@@ -57,7 +57,7 @@ func checkCORS(rules []types.CORSRule) error {
 			return malformedXML.with()
 		}
 		if rule.ID != nil && len([]rune(*rule.ID)) > maxCORSID {
-			return invalidRequest.says("The ID of a CORS rule has at most 255 characters.")
+			return invalidRequest.says("The ID of a CORS rule must not exceed 255 characters.")
 		}
 		for _, method := range rule.AllowedMethods {
 			if !slices.Contains([]string{"GET", "PUT", "POST", "DELETE", "HEAD"}, method) {

@@ -117,7 +117,7 @@ func (s *Service) mayUse(ctx context.Context, sc objectScope, c *fsm.Crypt, x *f
 	may, err := s.cfg.MayUseKey(ctx, sc.caller, use)
 	if err == nil && !may {
 		name := cmp.Or(use.Key, managedKey)
-		err = accessDenied.says("Access Denied: the request needs the permission kms:" + op + " on " + name + ".")
+		err = accessDenied.says("Access Denied: the request requires the permission kms:" + op + " on " + name + ".")
 	}
 	return err
 }
@@ -148,13 +148,13 @@ func (s *Service) mayRename(ctx context.Context, r *renaming) error {
 func (s *Service) encryptUnder(x *fsm.CustomerKey, use string) (sealed, key []byte, err error) {
 	key = make([]byte, dataKeySize)
 	if _, err := io.ReadFull(s.cfg.Rand, key); err != nil {
-		return nil, nil, fmt.Errorf("draw a data key: %w", err)
+		return nil, nil, fmt.Errorf("generate a data key: %w", err)
 	}
 	sealed, err = s.cfg.Keys.Encrypt(x, key, use)
 	return sealed, key, err
 }
 
-var errNoKey = errors.New("the account has no key to encrypt with")
+var errNoKey = errors.New("the account has no encryption key")
 
 // newDataKey draws a key that the bucket owner's key ring seals. It creates the ring if there is none.
 func (s *Service) newDataKey(ctx context.Context, owner fsm.AccountID, use string) (sealed, key []byte, err error) {
@@ -180,7 +180,7 @@ func (s *Service) newDataKey(ctx context.Context, owner fsm.AccountID, use strin
 func (s *Service) encryptWith(customer []byte) (*encryption, error) {
 	e := &encryption{Crypt: fsm.Crypt{Kind: fsm.SSEC}, key: make([]byte, dataKeySize)}
 	if _, err := io.ReadFull(s.cfg.Rand, e.key); err != nil {
-		return nil, fmt.Errorf("draw a data key: %w", err)
+		return nil, fmt.Errorf("generate a data key: %w", err)
 	}
 	box, err := seal.New(customer, s.cfg.Rand)
 	if err != nil {
@@ -198,8 +198,8 @@ const customerUse = "object"
 
 // These are the errors of requests for an object or an upload whose SSE-C key is missing or is another one.
 var (
-	errNeedsKey = errors.New("the client must send its key")
-	errOtherKey = errors.New("the client has sent another key")
+	errNeedsKey = errors.New("the customer-provided key is required")
+	errOtherKey = errors.New("the customer-provided key does not match")
 )
 
 // dataKey opens the key of an object's data. customer is the client's key or nil.

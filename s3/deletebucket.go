@@ -141,6 +141,7 @@ func (s *Service) removeGates(ctx context.Context, name fsm.BucketName, seq uint
 		return g.Propose(ctx, &fsm.RemoveGate{Name: name, Seq: last})
 	})
 	if err != nil && !refused(err) {
-		s.cfg.Log.Warn("gate of a deleted bucket stays until its name is used again", "bucket", name, "err", err)
+		s.cfg.Log.Warn("cannot remove the gate of a deleted bucket; it remains until the name is reused",
+			"bucket", name, "err", err)
 	}
 }

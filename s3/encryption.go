@@ -51,7 +51,8 @@ func (s *Service) encrypt(ctx context.Context, sc objectScope, w cryptWish) (*en
 	}
 	if customer != nil {
 		if rule.blocksCustomerKeys() {
-			return nil, accessDenied.says("Access Denied: the bucket blocks server-side encryption with customer-provided keys (SSE-C). Use another encryption.")
+			return nil, accessDenied.says("Access Denied: the bucket blocks server-side encryption with " +
+				"customer-provided keys (SSE-C). Use a different encryption type.")
 		}
 		return s.encryptWith(customer)
 	}
@@ -144,7 +145,7 @@ func (s *Service) encryptPart(ctx context.Context, sc objectScope, u fsm.Upload,
 	}
 	e := &encryption{Crypt: *u.Crypt, salt: make([]byte, saltSize)}
 	if _, err := io.ReadFull(s.cfg.Rand, e.salt); err != nil {
-		return nil, fmt.Errorf("draw a nonce: %w", err)
+		return nil, fmt.Errorf("generate a nonce: %w", err)
 	}
 	var err error
 	e.key, err = s.dataKey(ctx, sc, ownerFor(sc.caller, sc.bucket), u.Crypt, customer)

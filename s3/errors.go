@@ -118,12 +118,13 @@ var blobFaults = []struct {
 	cause  error
 	answer *protocol.Error
 }{
-	{shard.ErrDiskFull, serviceUnavailable.says("The cluster's disks are full: delete objects or add room, then try again. Reads and deletes go on.")},
+	{shard.ErrDiskFull, serviceUnavailable.says("The cluster's disks are full. Delete objects or add capacity, " +
+		"then try again. Reads and deletes are not affected.")},
 	{shard.ErrBusy, slowDown.says("Please reduce your request rate.")},
-	{shard.ErrUnavailable, slowDown.says("Too few storage nodes answer. Please try again.")},
-	{shard.ErrLost, fault{500, "InternalError", ""}.says("The object's data is lost: the nodes that are left have too few of its shards. An operator sees more with hive status.")},
+	{shard.ErrUnavailable, slowDown.says("Too few storage nodes are available. Please try again.")},
+	{shard.ErrLost, fault{500, "InternalError", ""}.says("The object's data is lost: too few of its shards remain. An operator can run hive status for details.")},
 	{shard.ErrNoTable, serviceUnavailable.says("The cluster is not formed yet. Please try again when all its nodes have joined.")},
-	{shard.ErrFailed, serviceUnavailable.says("A disk of this cluster failed to write and takes no more: see hive status.")},
+	{shard.ErrFailed, serviceUnavailable.says("A disk in this cluster failed to write and is now read-only. An operator can run hive status for details.")},
 	{shard.ErrClosed, serviceUnavailable.says("This node is shutting down. Please try again.")},
 }
 

@@ -73,11 +73,11 @@ func (l *Lifecycle) follow(ctx context.Context, i int, g Group) {
 		} else if next, err := l.Objects.sweepAll(ctx, sweeping{group: g, day: day, leads: func() bool { return l.Leads(i) }}, done); err == nil {
 			done = next
 		} else if ctx.Err() == nil {
-			l.Objects.cfg.Log.Warn("lifecycle rules were not applied everywhere: the next pass continues", "index", i, "err", err)
+			l.Objects.cfg.Log.Warn("some lifecycle rules were not applied; will retry in the next pass", "index", i, "err", err)
 		}
 		if l.Leads(i) {
 			if err := l.Objects.forgetRenames(ctx, g); err != nil && ctx.Err() == nil {
-				l.Objects.cfg.Log.Warn("old renames are still remembered: the next pass continues", "index", i, "err", err)
+				l.Objects.cfg.Log.Warn("cannot expire old rename records; will retry in the next pass", "index", i, "err", err)
 			}
 		}
 		select {
@@ -133,7 +133,7 @@ func (s *Service) sweepAll(ctx context.Context, p sweeping, done round) (round, 
 }
 
 // errNotLeader ends a pass whose group another node leads now.
-var errNotLeader = errors.New("another node leads the group")
+var errNotLeader = errors.New("another node is the Raft leader")
 
 func (s *Service) sweepBucket(ctx context.Context, p sweeping, bucket fsm.BucketName, rules []lifecycleRule) error {
 	w := &sweep{sweeping: p, bucket: bucket, rules: rules, now: s.agreed(ctx), due: map[string][]dueVersion{}}

@@ -145,7 +145,7 @@ func TestFaultsOfTheBlobStoreTellWhatToDo(t *testing.T) {
 		code string
 		says string
 	}{
-		{shard.ErrDiskFull, "ServiceUnavailable", "delete objects or add room"},
+		{shard.ErrDiskFull, "ServiceUnavailable", "Delete objects or add capacity"},
 		{shard.ErrUnavailable, "SlowDown", "try again"},
 		{shard.ErrNoTable, "ServiceUnavailable", "not formed"},
 		{shard.ErrLost, "InternalError", ""},

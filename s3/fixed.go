@@ -55,7 +55,7 @@ func (s *Service) PutBucketAbac(ctx context.Context, c *principal.Caller, in *sd
 		return nil, malformedXML.with()
 	}
 	if in.AbacStatus.Status == types.BucketAbacStatusEnabled {
-		return nil, notImplemented.says("Tags of buckets do not decide about requests.")
+		return nil, notImplemented.says("Attribute-based access control with bucket tags is not supported.")
 	}
 	return &sdk.PutBucketAbacOutput{}, s.exists(ctx, c, in.Bucket, in.ExpectedBucketOwner)
 }

@@ -106,7 +106,7 @@ func canned(name string, p parties) (fsm.ACL, error) {
 
 func documentGrants(doc *types.AccessControlPolicy, p parties) (acl fsm.ACL, err error) {
 	if doc.Owner != nil && doc.Owner.ID != nil && *doc.Owner.ID != p.owner.Canonical() {
-		return nil, accessDenied.says("Access Denied: an ACL cannot change the owner. Send the Owner that the request for the present ACL returns.")
+		return nil, accessDenied.says("Access Denied: an ACL cannot change the owner. Specify the Owner of the current ACL.")
 	}
 	for _, g := range doc.Grants {
 		right := rightOf(g.Permission)

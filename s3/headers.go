@@ -146,7 +146,7 @@ func tagsOfHeader(header string) (map[string]string, error) {
 	return objectTags(set)
 }
 
-var errTagHeader = errors.New("a tag twice, or of other characters")
+var errTagHeader = errors.New("duplicate tag or invalid characters")
 
 // tagText reports whether a text contains only the characters that tags may have: letters, numbers, spaces and a few
 // signs.

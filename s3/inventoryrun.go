@@ -48,7 +48,7 @@ func (i *Inventories) Run(ctx context.Context) error {
 		}
 		if i.Leads() {
 			if err := i.deliverDue(ctx, day); err != nil && ctx.Err() == nil {
-				i.Objects.cfg.Log.WarnContext(ctx, "not all inventories were delivered: they are tried again", "err", err)
+				i.Objects.cfg.Log.WarnContext(ctx, "some inventories were not delivered; will retry", "err", err)
 			}
 		}
 		select {
@@ -103,7 +103,7 @@ func (i *Inventories) deliverIfDue(ctx context.Context, x storedInventory, day t
 		return nil
 	}
 	if format := c.Destination.S3BucketDestination.Format; inventoryFormats[format].open == nil {
-		i.Objects.cfg.Log.WarnContext(ctx, "an inventory is not delivered: its format is not supported", "inventory", *c.Id, "format", format)
+		i.Objects.cfg.Log.WarnContext(ctx, "cannot deliver inventory: unsupported format", "inventory", *c.Id, "format", format)
 		return nil
 	}
 	err = i.deliver(ctx, x.key, &x.config, c)
@@ -141,7 +141,7 @@ func (i *Inventories) delivered(ctx context.Context, key fsm.BucketConfigKey, ru
 	})
 }
 
-var errInventoryRefused = errors.New("the destination does not admit it")
+var errInventoryRefused = errors.New("the destination does not allow delivery")
 
 // delivery is one inventory on its way.
 type delivery struct {
@@ -199,7 +199,7 @@ func (d *delivery) admitted(ctx context.Context) error {
 	err := d.Objects.view(ctx, d.Objects.cfg.Control, func(v *fsm.View) error {
 		b, ok := fsm.Buckets.Get(v, d.target)
 		if d.owner = b.Owner; !ok || d.to.AccountId != nil && *d.to.AccountId != string(b.Owner) {
-			return fmt.Errorf("%w: no bucket %s of that account", errInventoryRefused, d.target)
+			return fmt.Errorf("%w: no bucket %s in that account", errInventoryRefused, d.target)
 		}
 		return nil
 	})
@@ -263,7 +263,7 @@ func (d *delivery) endFile(ctx context.Context) error {
 	}
 	var id [16]byte
 	if _, err := io.ReadFull(d.Objects.cfg.Rand, id[:]); err != nil {
-		return fmt.Errorf("name an inventory's file: %w", err)
+		return fmt.Errorf("generate inventory file name: %w", err)
 	}
 	name := hex.EncodeToString(id[:])
 	sum := md5.Sum(text) //nolint:gosec // the manifest's format has it
@@ -308,7 +308,7 @@ func (d *delivery) conclude(ctx context.Context, began time.Time) error {
 		Files       []inventoryEntry `json:"files"`
 	}{string(d.shape.bucket), bucketARN(string(d.target)), "2016-11-30", strconv.FormatInt(began.UnixMilli(), 10), d.format.name, d.format.schema(&d.shape), d.files})
 	if err != nil {
-		return fmt.Errorf("an inventory's manifest: %w", err)
+		return fmt.Errorf("inventory manifest: %w", err)
 	}
 	var links strings.Builder
 	for _, f := range d.files {

@@ -21,7 +21,7 @@ func byID(bucket, expected *string, kind string, id *string) configuration {
 // keep stores a configuration. inner is the id in the document, which must be that of the request.
 func (s *Service) keep(ctx context.Context, c *principal.Caller, q configuration, inner *string, in any) error {
 	if aws.ToString(q.id) == "" || aws.ToString(inner) != *q.id {
-		return invalidArgument.says("The id in the configuration must be the id in the request.", "ArgumentName", "id", "ArgumentValue", aws.ToString(q.id))
+		return invalidArgument.says("The ID in the configuration must match the ID in the request.", "ArgumentName", "id", "ArgumentValue", aws.ToString(q.id))
 	}
 	return s.configure(ctx, c, q, in, nil)
 }

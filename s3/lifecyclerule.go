@@ -31,7 +31,7 @@ func (s *Service) nameRules(rules []types.LifecycleRule) error {
 		}
 		var random [16]byte
 		if _, err := io.ReadFull(s.cfg.Rand, random[:]); err != nil {
-			return fmt.Errorf("id of a rule: %w", err)
+			return fmt.Errorf("generate rule ID: %w", err)
 		}
 		rules[i].ID = aws.String(hex.EncodeToString(random[:]))
 	}

@@ -123,7 +123,7 @@ type eventHold struct {
 // check refuses event holds. One that is off is what every object has.
 func (h eventHold) check() error {
 	if h.status != "" && h.status != types.ObjectLockEventHoldOff || h.days != nil || h.years != nil {
-		return notImplemented.says("Event holds are not supported: use a legal hold or a retention.")
+		return notImplemented.says("Event holds are not supported: use a legal hold or a retention period.")
 	}
 	return nil
 }
@@ -187,7 +187,8 @@ func (s *Service) seenLock(ctx context.Context, q question, l fsm.ObjectLock) fs
 	may := func(in any) bool {
 		may, err := s.cfg.MaySee(ctx, q.caller, in)
 		if err != nil {
-			s.cfg.Log.Warn("lock is not told", "bucket", q.target.bucket, "key", q.key, "err", err)
+			s.cfg.Log.Warn("omitting Object Lock status from the response",
+				"bucket", q.target.bucket, "key", q.key, "err", err)
 		}
 		return may && err == nil
 	}

@@ -76,7 +76,7 @@ func checkKey(key *string) error {
 	case !utf8.ValidString(*key):
 		return invalidArgument.says("The object key must be UTF-8.", "ArgumentName", "Key")
 	case strings.IndexByte(*key, 0) >= 0:
-		return invalidArgument.says("The object key must not contain a zero byte.", "ArgumentName", "Key")
+		return invalidArgument.says("The object key must not contain a null byte.", "ArgumentName", "Key")
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func (s *Service) nameDestinations(all []destination) error {
 		}
 		var random [16]byte
 		if _, err := io.ReadFull(s.cfg.Rand, random[:]); err != nil {
-			return fmt.Errorf("id of a notification: %w", err)
+			return fmt.Errorf("generate notification ID: %w", err)
 		}
 		*d.id = aws.String(hex.EncodeToString(random[:]))
 	}
@@ -109,7 +109,7 @@ func (d *destination) filtered(name string) string {
 // User Guide.
 func (s *Service) checkDestinations(owner fsm.AccountID, all []destination, anyTarget bool) error {
 	if len(all) > maxDestinations {
-		return invalidRequest.says("A bucket can have 100 event notification configurations.")
+		return invalidRequest.says("A bucket can have at most 100 event notification configurations.")
 	}
 	ids := map[string]bool{}
 	for i := range all {

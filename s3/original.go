@@ -26,7 +26,7 @@ type Original struct {
 }
 
 // ErrNoCopyDue means that nothing is left to be done for a copy.
-var ErrNoCopyDue = errors.New("the copy is not due any more")
+var ErrNoCopyDue = errors.New("replication is no longer pending")
 
 // Original returns the version that a due copy is about, as this node has it.
 func (s *Service) Original(due fsm.ReplicaKey) (*Original, error) {
@@ -74,7 +74,7 @@ func ruleFor(rules []ReplicationRule, to fsm.BucketName, key string, o *fsm.Obje
 }
 
 // ErrCustomerKey means that the bytes of a version cannot be read, because only its client has the key (SSE-C).
-var ErrCustomerKey = errors.New("the object is encrypted with its client's key (SSE-C), which is not stored")
+var ErrCustomerKey = errors.New("the object is encrypted with a customer-provided key (SSE-C), which is not stored")
 
 // ErrKeyRefused means that the key of an encrypted version cannot be used: the rule's role may not, or the key is disabled.
 var ErrKeyRefused = errors.New("the object's key cannot be used")

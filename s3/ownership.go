@@ -128,7 +128,7 @@ func (s *Service) sharing(bucket fsm.BucketName) (*sharing, error) {
 
 // errSharing asks for the sharing of a bucket, which the control group has. It is not read inside of an index group's
 // view, nor for ordinary requests.
-var errSharing = errors.New("the sharing of the bucket is needed")
+var errSharing = errors.New("the bucket's access settings are required")
 
 // mayUse refuses an object that belongs to another account than the bucket, unless its access control list gives the
 // caller the right that it needs. The bucket's policies have no say in that. It checks the list again if only the list
@@ -172,7 +172,7 @@ func (s *Service) ownOnly(ctx context.Context, sc scope, t target, p fsm.Precond
 		case !ok && p.ETag == "":
 			p.Absent = true
 		case ok && !own:
-			return accessDenied.says("Access Denied: the bucket's ACL permits to write new objects, but not to overwrite those of others.")
+			return accessDenied.says("Access Denied: the bucket ACL allows creating objects, but not overwriting objects owned by others.")
 		case ok && p.ETag == "":
 			p.ETag = o.ETag()
 		}

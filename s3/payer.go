@@ -81,7 +81,7 @@ func (s *Service) charge(c *principal.Caller, in any) (charged bool, err error) 
 				continue
 			}
 			if charged = !c.Anonymous && agreed.String() == string(types.RequestPayerRequester); !charged {
-				return accessDenied.says("Access Denied: the requester pays for requests to this bucket, so they need a signature and the header x-amz-request-payer: requester.")
+				return accessDenied.says("Access Denied: requests to a Requester Pays bucket must be signed and include the header x-amz-request-payer: requester.")
 			}
 		}
 		return nil

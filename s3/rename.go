@@ -45,7 +45,7 @@ func (s *Service) RenameObject(ctx context.Context, c *principal.Caller, in *sdk
 	}
 	err = s.write(ctx, r.scope, t.group, func(fsm.Gate) error {
 		if len(s.cfg.Index) > 1 {
-			return notImplemented.says("RenameObject needs a cluster with one index group, and this one has several. Copy the object and delete it.")
+			return notImplemented.says("RenameObject is not supported in a cluster with multiple index groups. Copy the object and delete the original.")
 		}
 		done := false
 		err := s.readGated(ctx, r.scope, t.group, func(v *fsm.View, gate fsm.Gate) (err error) {
@@ -76,7 +76,8 @@ func (s *Service) RenameObject(ctx context.Context, c *principal.Caller, in *sdk
 // renaming checks what a request says by itself.
 func (s *Service) renaming(c *principal.Caller, t target, in *sdk.RenameObjectInput) (*renaming, error) {
 	if c.ListedRead || c.ListedWrite {
-		return nil, accessDenied.says("Access Denied: an ACL does not permit to rename objects. A policy has to.")
+		return nil, accessDenied.says("Access Denied: an ACL cannot grant permission to rename objects. " +
+			"Use a policy instead.")
 	}
 	source := protocol.RenameSource(string(t.bucket), aws.ToString(in.RenameSource))
 	if source == "" {
@@ -94,7 +95,7 @@ func (s *Service) renaming(c *principal.Caller, t target, in *sdk.RenameObjectIn
 	}
 	asked, err := json.Marshal(in)
 	if err != nil {
-		return nil, fmt.Errorf("digest of a rename: %w", err)
+		return nil, fmt.Errorf("rename digest: %w", err)
 	}
 	digest := sha256.Sum256(asked)
 	return &renaming{
@@ -116,7 +117,7 @@ func (s *Service) renameToken(given *string) (string, error) {
 	}
 	var random [16]byte
 	if _, err := io.ReadFull(s.cfg.Rand, random[:]); err != nil {
-		return "", fmt.Errorf("token of a rename: %w", err)
+		return "", fmt.Errorf("rename token: %w", err)
 	}
 	return hex.EncodeToString(random[:]), nil
 }
@@ -131,7 +132,7 @@ func (r *renaming) decide(v *fsm.View, gate fsm.Gate, now time.Time) (done bool,
 		return false, tokenMismatch.with()
 	}
 	if gate.Versioning != fsm.Unversioned {
-		return false, invalidRequest.says("RenameObject is not supported in a bucket with versions. Copy the object and delete it.")
+		return false, invalidRequest.says("RenameObject is not supported in a versioned bucket. Copy the object and delete the original.")
 	}
 	from, exists := fsm.Objects.Get(v, fsm.NewObjectID(c.Bucket, c.From))
 	if !exists {

@@ -127,7 +127,7 @@ func checkReplica(r *principal.Replica, gate fsm.Gate) error {
 	case !fsm.VersionID(r.Version).Valid():
 		return invalidArgument.says("Invalid version id specified", "ArgumentName", principal.ReplicaVersionHeader, "ArgumentValue", r.Version)
 	case r.Modified <= 0:
-		return invalidArgument.says("The time of the original is missing or invalid", "ArgumentName", principal.ReplicaModifiedHeader)
+		return invalidArgument.says("The timestamp of the source object is missing or invalid", "ArgumentName", principal.ReplicaModifiedHeader)
 	}
 	return nil
 }

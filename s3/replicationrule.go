@@ -113,7 +113,7 @@ func (s *Service) nameReplicationRules(rules []types.ReplicationRule) error {
 		}
 		var random [16]byte
 		if _, err := io.ReadFull(s.cfg.Rand, random[:]); err != nil {
-			return fmt.Errorf("id of a rule: %w", err)
+			return fmt.Errorf("generate rule ID: %w", err)
 		}
 		rules[i].ID = aws.String(hex.EncodeToString(random[:]))
 	}
@@ -128,7 +128,8 @@ const schemaGuide = " for this version of Cross Region Replication configuration
 // configuration file elements", Amazon S3 User Guide.
 func checkReplication(config *types.ReplicationConfiguration) error {
 	if !isRole(aws.ToString(config.Role)) {
-		return invalidArgument.says("Invalid Role ARN: give the ARN of an IAM role that S3 can assume", "ArgumentName", "Role", "ArgumentValue", aws.ToString(config.Role))
+		return invalidArgument.says("Invalid Role ARN: specify the ARN of an IAM role that S3 can assume",
+			"ArgumentName", "Role", "ArgumentValue", aws.ToString(config.Role))
 	}
 	if len(config.Rules) > maxRules {
 		return invalidRequest.says("The number of replication rules must not exceed the allowed limit of 1000 rules.")
@@ -293,7 +294,7 @@ func (s *Service) checkReplicationTargets(source fsm.BucketName, b fsm.Bucket, r
 			case here && there.Told != fsm.VersioningEnabled:
 				return invalidRequest.says("Destination bucket must have versioning enabled.")
 			case here && account != "" && account != string(there.Owner):
-				return invalidRequest.says("The account of the destination does not own the destination bucket.")
+				return invalidRequest.says("The destination account does not own the destination bucket.")
 			}
 		}
 		return nil

@@ -52,7 +52,7 @@ func checkRestoration(r *types.RestoreRequest) error {
 	case r == nil:
 		return malformedXML.with()
 	case r.Type != "" || r.SelectParameters != nil || r.OutputLocation != nil:
-		return notImplemented.says("A restoration cannot select from the object: leave Type, SelectParameters and OutputLocation out.")
+		return notImplemented.says("Select requests are not supported. Omit Type, SelectParameters and OutputLocation.")
 	case r.Days != nil && *r.Days < 1:
 		return invalidArgument.says("Days must be 1 or more.", "ArgumentName", "Days", "ArgumentValue", decimal(int64(*r.Days)))
 	}

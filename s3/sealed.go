@@ -23,7 +23,7 @@ const (
 )
 
 // errAltered means that encrypted bytes are not those that were written with this key.
-var errAltered = errors.New("encrypted bytes do not open: they were altered, or their key is another one")
+var errAltered = errors.New("cannot decrypt: the data was modified or the key is wrong")
 
 func newGCM(key []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(key)

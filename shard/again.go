@@ -47,7 +47,7 @@ func (s *Store) WriteAgain(ctx context.Context, ref Ref, key KeyHash, r io.Reade
 	defer s.memory.Release(weight)
 	owed, err := w.run(ctx)
 	if err == nil && len(owed) > 0 {
-		err = fmt.Errorf("%d shards of blob %v have no node that is up: %w", len(owed), ref.ID, ErrUnavailable)
+		err = fmt.Errorf("%d shards of blob %v have no available node: %w", len(owed), ref.ID, ErrUnavailable)
 	}
 	if err == nil {
 		for _, node := range p.nodes { // each checks its shard, and stops counting the blob as lost

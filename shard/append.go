@@ -68,7 +68,7 @@ func (d *disk) room(n int64) error {
 	if d.spare -= n; d.spare < asksAlways || now.Sub(d.asked) > asksEvery {
 		space, err := d.cfg.fs.Space(d.cfg.dir)
 		if err != nil {
-			return fmt.Errorf("room on disk: %w", err)
+			return fmt.Errorf("check free space: %w", err)
 		}
 		d.spare, d.asked = space.Free-d.cfg.reserve(space)-n, now
 	}
@@ -152,7 +152,7 @@ func (d *disk) fail(err error) error {
 	defer d.mu.Unlock()
 	if d.failed == nil {
 		d.failed = fmt.Errorf("%w: %w", ErrFailed, err)
-		d.cfg.log.Error("disk failed to write", "dir", d.cfg.dir, "cause", err)
+		d.cfg.log.Error("disk write failed", "dir", d.cfg.dir, "cause", err)
 	}
 	return d.failed
 }

@@ -31,7 +31,7 @@ func (b *burials) check(id ID) error {
 	_, now := b.now[id]
 	_, before := b.before[id]
 	if now || before {
-		return fmt.Errorf("%v was deleted before its shard came: %w", id, ErrNotFound)
+		return fmt.Errorf("%v was deleted before its shard arrived: %w", id, ErrNotFound)
 	}
 	return nil
 }

@@ -215,7 +215,7 @@ func (r *remotePieces) failure(number int) error {
 			return fmt.Errorf("node %s: %w", r.node, e.cause)
 		}
 	}
-	return fmt.Errorf("node %s broke off: %w", r.node, io.ErrUnexpectedEOF)
+	return fmt.Errorf("transfer from node %s was interrupted: %w", r.node, io.ErrUnexpectedEOF)
 }
 
 // Close makes the connection reusable if everything was read.

@@ -24,7 +24,7 @@ func (d *disk) compactable(mendedHurt bool) (uint32, bool) {
 	}
 	space, err := d.cfg.fs.Space(d.cfg.dir)
 	if err != nil {
-		d.cfg.log.Warn("no compaction: nobody knows how much room there is", "cause", err)
+		d.cfg.log.Warn("skipping compaction: cannot determine free space", "cause", err)
 		return 0, false
 	}
 	var best uint32

@@ -146,7 +146,7 @@ func (d *disk) load() error {
 	}
 	numbers, orphans := sortNames(names)
 	for _, n := range orphans {
-		d.harm(Damage{Segment: n, Cause: "segment file is missing, its lookup is there"})
+		d.harm(Damage{Segment: n, Cause: "segment file is missing, but its index file exists"})
 	}
 	r := newReplay(d)
 	for i, n := range numbers {
@@ -162,7 +162,7 @@ func (d *disk) load() error {
 	}
 	err = d.begin(nil)
 	if errors.Is(err, vfs.ErrNoSpace) {
-		d.cfg.log.Warn("disk is full: the store opens without a segment to write to", "dir", d.cfg.dir)
+		d.cfg.log.Warn("disk is full; opening the shard store without a writable segment", "dir", d.cfg.dir)
 		return nil
 	}
 	return err
@@ -198,7 +198,7 @@ func sortNames(names []string) (numbers, orphans []uint32) {
 // harm records damage. A full repair then restores the lost records.
 func (d *disk) harm(damage Damage) {
 	d.damage = append(d.damage, damage)
-	d.cfg.log.Error("shard store is damaged: repair will look for what was there", "dir", d.cfg.dir, "damage", damage.String())
+	d.cfg.log.Error("shard store is damaged; repair will rebuild the missing shards", "dir", d.cfg.dir, "damage", damage.String())
 }
 
 // begin creates the segment after prev and makes it the active one.
@@ -393,7 +393,7 @@ func (d *disk) spoil(s slot, p place, cause error) {
 		return
 	}
 	d.rotten[s] = true
-	d.cfg.log.Error("stored shard is rotten", "blob", s.id, "shard", s.shard(), "record", s.seq(),
+	d.cfg.log.Error("stored shard is corrupt", "blob", s.id, "shard", s.shard(), "record", s.seq(),
 		"segment", p.segment, "offset", p.off, "cause", cause)
 	if d.cfg.rotted != nil {
 		d.cfg.rotted(s)

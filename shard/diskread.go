@@ -164,7 +164,7 @@ func (r *diskPieces) load(buf []byte, s *segment, seq uint32, p place) error {
 		return err
 	}
 	if h.id != r.id || h.shard != r.shard || h.seq != seq {
-		return fmt.Errorf("record at %d of segment %d is another one: %w", p.off, s.number, ErrCorrupt)
+		return fmt.Errorf("unexpected record at %d of segment %d: %w", p.off, s.number, ErrCorrupt)
 	}
 	r.table = append(r.table[:0], b[:h.payloadAt()]...)
 	if len(b) > h.payloadAt() {

@@ -33,9 +33,9 @@ func (spec DiskSpec) same(as DiskSpec) bool {
 // These are the causes for which a disk is left out.
 var (
 	// ErrAbsent means that a disk is not where it should be.
-	ErrAbsent = errors.New("the disk is not there: it is not mounted, or was replaced")
+	ErrAbsent = errors.New("the disk is missing: it is not mounted or was replaced")
 	// ErrOtherDisk means that another disk is in its place.
-	ErrOtherDisk = errors.New("this is another disk")
+	ErrOtherDisk = errors.New("disk identity mismatch")
 )
 
 const identityName = "disk.json"
@@ -67,7 +67,7 @@ func PrepareDisk(fsys vfs.FS, dir string, node fsm.NodeID, id string) error {
 		return err
 	}
 	if slices.ContainsFunc(names, func(n string) bool { return strings.HasPrefix(n, "obj.") }) {
-		return fmt.Errorf("%s has shards of an earlier time: empty it first: %w", dir, ErrOtherDisk)
+		return fmt.Errorf("%s contains stale shards: empty it first: %w", dir, ErrOtherDisk)
 	}
 	text, err := json.Marshal(identity{1, node, id})
 	if err != nil {
@@ -99,7 +99,7 @@ func readIdentity(fsys vfs.FS, dir string) (out identity, err error) {
 		return out, err
 	}
 	if err := json.Unmarshal(text, &out); err != nil || out.Format != 1 {
-		return out, fmt.Errorf("%s/%s is damaged, or of a newer version", dir, identityName)
+		return out, fmt.Errorf("%s/%s is corrupt or was written by a newer version", dir, identityName)
 	}
 	return out, nil
 }
@@ -141,7 +141,7 @@ func (s *Store) openDisks() error {
 	lost := ""
 	for _, spec := range s.cfg.Disks {
 		if err := s.openDrive(spec); err != nil {
-			s.log.Error("a disk of this node is left out", "dir", spec.Dir, "cause", err)
+			s.log.Error("skipping an unusable disk", "dir", spec.Dir, "cause", err)
 			s.absent.note(spec, err)
 			lost = "a disk is missing: " + spec.Dir
 		}
@@ -181,7 +181,7 @@ func (s *Store) openDrive(spec DiskSpec) error {
 		return err
 	}
 	if err := d.look(s.stopped, s.cfg.Node); err != nil {
-		s.log.Warn("nobody knows how much room a disk has", "dir", spec.Dir, "cause", err) // until the next look
+		s.log.Warn("cannot determine free space on disk", "dir", spec.Dir, "cause", err) // until the next look
 	}
 	s.local.change(func(all []*drive) []*drive { return append(all, d) })
 	return nil

@@ -22,7 +22,7 @@ func PlanGrowth(t *Table, members []Node, to Profile, free func(fsm.NodeID) bool
 		for len(nodes) < width {
 			to := m.next(nodes)
 			if to == "" {
-				return nil, fsm.Errorf(fsm.ErrConflict, "places on nodes that do not answer")
+				return nil, fsm.Errorf(fsm.ErrConflict, "shard slots on unreachable nodes")
 			}
 			m.load[to]++
 			nodes = append(nodes, to)

@@ -55,7 +55,7 @@ func (h *handler) refuse(w http.ResponseWriter, err error) {
 			return
 		}
 	}
-	h.s.log.Warn("peer's request failed", "cause", err)
+	h.s.log.Warn("peer request failed", "cause", err)
 	http.Error(w, err.Error(), http.StatusInternalServerError)
 }
 
@@ -228,7 +228,7 @@ func (h *handler) held(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if _, err := w.Write(encodeHeld(held)); err != nil {
-		h.s.log.Debug("peer has gone", "cause", err)
+		h.s.log.Debug("peer disconnected", "cause", err)
 	}
 	return nil
 }

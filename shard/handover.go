@@ -43,7 +43,7 @@ func (s *Store) handOverIn(ctx context.Context, group Index) error {
 	for node := range nodes {
 		if node == s.cfg.Node || s.health.up(node) || table.replaced(node) {
 			if err := s.handOverTo(ctx, group, node); err != nil {
-				return fmt.Errorf("hand over to %s: %w", node, err)
+				return fmt.Errorf("hand off to %s: %w", node, err)
 			}
 		}
 	}
@@ -97,7 +97,7 @@ func (s *Store) handOverRows(ctx context.Context, group Index, node fsm.NodeID, 
 		if err := group.Propose(ctx, settled); err != nil {
 			return fmt.Errorf("settle: %w", err)
 		}
-		s.log.Info("shards handed over", "node", node, "shards", len(settled.Settled))
+		s.log.Info("shards handed off", "node", node, "shards", len(settled.Settled))
 		s.dropHints(ctx, drops)
 	}
 	return failed
@@ -225,7 +225,8 @@ func (s *Store) dropHints(ctx context.Context, drops []drop) {
 	}
 	for node, dels := range byNode {
 		if err := s.deleteEverywhere(ctx, []fsm.NodeID{node}, dels); err != nil {
-			s.log.Info("hints stay until garbage collection", "node", node, "hints", len(dels), "cause", err)
+			s.log.Info("cannot delete hints; leaving them for garbage collection",
+				"node", node, "hints", len(dels), "cause", err)
 		}
 	}
 }

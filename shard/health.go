@@ -49,7 +49,7 @@ func (h *health) trip(node fsm.NodeID, cause error) {
 		return
 	}
 	h.out[node] = time.Now()
-	h.log.Warn("storage node does not answer: passed over until it does", "node", node, "cause", cause)
+	h.log.Warn("storage node is not responding; skipping it until it recovers", "node", node, "cause", cause)
 	select {
 	case h.wake <- struct{}{}:
 	default:
@@ -125,7 +125,7 @@ func (h *health) restore(node fsm.NodeID) {
 	delete(h.out, node)
 	h.back[node] = time.Now()
 	h.strikes[node] = 0
-	h.log.Info("storage node answers again", "node", node, "after", time.Since(since).Round(time.Millisecond))
+	h.log.Info("storage node is responding again", "node", node, "after", time.Since(since).Round(time.Millisecond))
 }
 
 // Interval and timeout of the probes of nodes that did not answer.

@@ -40,7 +40,7 @@ func (s *Store) Leave(ctx context.Context) (left int, err error) {
 		err = failed
 	}
 	if err != nil {
-		return left, fmt.Errorf("shards of places that others have now: %w", err)
+		return left, fmt.Errorf("shards of reassigned slots: %w", err)
 	}
 	return left, nil
 }

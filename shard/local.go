@@ -31,7 +31,7 @@ var errNoDisk error = noDisk{}
 
 type noDisk struct{}
 
-func (noDisk) Error() string        { return "none of the node's disks is there" }
+func (noDisk) Error() string        { return "none of the node's disks is available" }
 func (noDisk) Is(target error) bool { return target == ErrFailed }
 
 // all returns the open disks. Those that are out of service come last.
@@ -112,7 +112,7 @@ func (l *local) putAll(ctx context.Context, all []*Put) error {
 			return err
 		}
 		if to != nil && d != to && !fresh {
-			return fmt.Errorf("shard %d of %v is on another disk than its batch: %w", p.shard, p.id, fsm.ErrInvalid)
+			return fmt.Errorf("shard %d of %v is on a different disk than its batch: %w", p.shard, p.id, fsm.ErrInvalid)
 		}
 		to = cmp.Or(to, d)
 	}

@@ -19,7 +19,7 @@ func (s *Store) watchLost(ctx context.Context) {
 	for {
 		select {
 		case <-tick.After(recheckEvery):
-			s.complain("check of lost blobs", s.recheckLost(ctx))
+			s.complain("lost blob check", s.recheckLost(ctx))
 		case <-ctx.Done():
 			return
 		}

@@ -150,7 +150,7 @@ func headerSum(b []byte, where at) uint32 {
 }
 
 // errNoRecord means that no record begins at a position.
-var errNoRecord = errors.New("no record here")
+var errNoRecord = errors.New("no record at this offset")
 
 // parseLength decodes the part of a header that tells the length of header and table.
 func parseLength(b []byte) (h header, err error) {
@@ -234,7 +234,7 @@ func (h *fileHeader) put(b []byte) error {
 }
 
 // errFormat means that a newer version wrote the segment.
-var errFormat = errors.New("segment file of a newer format: upgrade this node")
+var errFormat = errors.New("segment file has a newer format: upgrade this node")
 
 // parseFileHeader decodes and verifies a segment's first bytes.
 func parseFileHeader(b []byte) (h fileHeader, err error) {

@@ -179,7 +179,7 @@ func (s *Store) keyOf(ctx context.Context, ref Ref, p places) (keyHash, error) {
 	for _, node := range p.everywhere() {
 		if node != s.cfg.Node && !s.health.up(node) {
 			cause = ErrUnavailable
-			errs = append(errs, fmt.Errorf("node %s is away", node))
+			errs = append(errs, fmt.Errorf("node %s is down", node))
 			continue
 		}
 		answers, err := s.heldOn(ctx, node, []ID{ref.ID})
@@ -212,7 +212,7 @@ func (s *Store) Repair(ctx context.Context) error {
 		}
 	}
 	if err := s.local.heal(ctx, w); err != nil {
-		return fmt.Errorf("repair is done, and a restart begins it again: %w", err)
+		return fmt.Errorf("cannot record that the repair finished, so a restart will repeat it: %w", err)
 	}
 	return nil
 }
@@ -240,7 +240,7 @@ func (s *Store) repairAll(ctx context.Context) error {
 		return err
 	}
 	if failed != nil {
-		return fmt.Errorf("%d shards could not be mended now: %w", s.Health().Repair.Failed, failed)
+		return fmt.Errorf("%d shards could not be repaired yet: %w", s.Health().Repair.Failed, failed)
 	}
 	_, err = s.setLost(ctx, lost)
 	return err
@@ -284,7 +284,7 @@ func (s *Store) setLost(ctx context.Context, lost map[ID]struct{}) (live map[ID]
 		}
 	}
 	for id := range live {
-		s.log.Error("blob cannot be mended: too few of its shards are left", "blob", id)
+		s.log.Error("cannot repair blob: too few shards remain", "blob", id)
 	}
 	s.repair.mu.Lock()
 	defer s.repair.mu.Unlock()
@@ -331,9 +331,9 @@ func (s *Store) mendQueued(ctx context.Context) {
 		}
 		switch {
 		case err != nil && ctx.Err() == nil:
-			s.log.Warn("shard not mended: the next read or scrub tries again", "blob", ref.ID, "cause", err)
+			s.log.Warn("cannot repair shard; will retry on the next read or scrub", "blob", ref.ID, "cause", err)
 		case mended:
-			s.log.Info("shard mended", "blob", ref.ID)
+			s.log.Info("shard repaired", "blob", ref.ID)
 		}
 	}
 	for node, refs := range tell {
@@ -349,7 +349,8 @@ func (s *Store) mendQueued(ctx context.Context) {
 			err := s.note(limited, node, s.cfg.Peers.Mend(limited, node, chunk))
 			cancel()
 			if err != nil {
-				s.log.Info("node not told of missing shards: the next read tells it again", "node", node, "cause", err)
+				s.log.Info("cannot notify node of missing shards; will retry on the next read",
+					"node", node, "cause", err)
 				break
 			}
 		}

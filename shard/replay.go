@@ -40,7 +40,7 @@ func (r *replay) segment(number uint32, last bool) error {
 	err = r.identify(s, number, size)
 	switch {
 	case errors.Is(err, ErrCorrupt) && last && size <= fileHeaderSize:
-		d.cfg.log.Warn("segment was begun when power was lost: removed", "segment", number)
+		d.cfg.log.Warn("removed a segment left incomplete by power loss", "segment", number)
 		return errors.Join(f.Close(), d.cfg.fs.Remove(name), d.cfg.fs.SyncDir(d.cfg.dir))
 	case errors.Is(err, ErrCorrupt):
 		d.harm(Damage{Segment: number, Cause: err.Error()})
@@ -63,10 +63,10 @@ func (r *replay) identify(s *segment, number uint32, size int64) (err error) {
 		return err
 	}
 	if s.node != r.d.cfg.node {
-		return fmt.Errorf("segment %d is of node %s, this is %s: %w", number, s.node, r.d.cfg.node, errForeign)
+		return fmt.Errorf("segment %d belongs to node %s, but this is %s: %w", number, s.node, r.d.cfg.node, errForeign)
 	}
 	if s.number != number {
-		return fmt.Errorf("file of segment %d holds segment %d: %w", number, s.number, ErrCorrupt)
+		return fmt.Errorf("file of segment %d contains segment %d: %w", number, s.number, ErrCorrupt)
 	}
 	if size > math.MaxUint32 {
 		return fmt.Errorf("segment of %d bytes: %w", size, ErrCorrupt)
@@ -82,7 +82,7 @@ func (r *replay) checkPrevious(s *segment) {
 	}
 	prev.hurt = true
 	r.d.harm(Damage{
-		Segment: s.prev, From: int64(prev.end.Load()), To: int64(s.prevLength), Cause: "the file has been cut short",
+		Segment: s.prev, From: int64(prev.end.Load()), To: int64(s.prevLength), Cause: "the file is truncated",
 	})
 }
 
@@ -237,13 +237,13 @@ func (r *replay) judge(s *segment, gaps []gap, size, synced int64) int64 {
 		switch {
 		case g.from < synced:
 			s.hurt = true
-			r.d.harm(Damage{Segment: s.number, From: g.from, To: g.to, Cause: "no record where one was"})
+			r.d.harm(Damage{Segment: s.number, From: g.from, To: g.to, Cause: "an expected record is missing"})
 		case g.from >= end:
-			r.d.cfg.log.Warn("torn end of a segment cut off: it was never acknowledged",
+			r.d.cfg.log.Warn("truncated an unacknowledged torn write at the end of a segment",
 				"segment", s.number, "from", g.from, "to", g.to)
 		default:
 			s.hurt = true
-			r.d.cfg.log.Warn("bytes that power loss left unwritten, between records that it kept",
+			r.d.cfg.log.Warn("power loss left a gap between records",
 				"segment", s.number, "from", g.from, "to", g.to)
 		}
 	}

@@ -42,7 +42,7 @@ func (s *Store) hasBeside(not *drive) bool {
 
 // giveUp takes a disk out of service. Its shards are made again on the other disks.
 func (s *Store) giveUp(d *drive, cause error) {
-	s.log.Error("a disk is given up: its shards are made again on the others", "dir", d.Dir, "cause", cause)
+	s.log.Error("disk taken out of service; rebuilding its shards on the other disks", "dir", d.Dir, "cause", cause)
 	d.why = strings.TrimPrefix(cause.Error(), ErrFailed.Error()+": ")
 	d.state.Store(driveOut)
 	s.local.change(func(all []*drive) []*drive { return all })
@@ -60,9 +60,9 @@ func (s *Store) rescue(ctx context.Context) error {
 			continue
 		}
 		if unreadable, err := s.empty(ctx, d); err != nil {
-			return fmt.Errorf("rescue of shards from %s: %w", d.Dir, err)
+			return fmt.Errorf("evacuate shards from %s: %w", d.Dir, err)
 		} else if unreadable > 0 {
-			s.log.Warn("some shards of a lost disk are made from those of other nodes", "dir", d.Dir)
+			s.log.Warn("rebuilding some shards of a lost disk from other nodes", "dir", d.Dir)
 		}
 	}
 	return nil
@@ -131,7 +131,7 @@ func (s *Store) AddDisk(spec DiskSpec, fresh bool) error {
 			continue
 		}
 		if d.Dir == spec.Dir && !d.isOut() {
-			return fmt.Errorf("%s is in use already", spec.Dir)
+			return fmt.Errorf("%s is already in use", spec.Dir)
 		}
 		if err := s.detach(d); err != nil {
 			return err
@@ -173,13 +173,13 @@ func (s *Store) MayLeave(dir string) error {
 	switch {
 	case !there && slices.ContainsFunc(s.absent.list(), func(a absence) bool { return a.Dir == dir }), there && d.isOut():
 		if why := s.local.wounded(); why != "" {
-			return fmt.Errorf("its shards are still being made again (%s): wait until `hive status` no longer says so", why)
+			return fmt.Errorf("its shards are still being rebuilt (%s): wait until `hive status` no longer reports the rebuild", why)
 		}
 		return nil
 	case !there:
-		return errors.New("it is no disk of this node: see `hive disk list`")
+		return errors.New("it is not a disk of this node: see `hive disk list`")
 	case !s.hasBeside(d):
-		return errors.New("it is the only disk that takes shards: add another one first")
+		return errors.New("it is the only disk that accepts shards: add another one first")
 	}
 	var room int64
 	for _, x := range s.local.served() {
@@ -188,7 +188,7 @@ func (s *Store) MayLeave(dir string) error {
 		}
 	}
 	if need := d.usage().live; need > room {
-		return fmt.Errorf("it has %d MiB of shards, and the other disks have room for %d MiB: add another one first", need>>20, room>>20)
+		return fmt.Errorf("it stores %d MiB of shards, but the other disks have only %d MiB free: add another disk first", need>>20, room>>20)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (s *Store) Run(ctx context.Context) error {
 // complain logs an error of the background work, which will be tried again.
 func (s *Store) complain(what string, err error) {
 	if err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, ErrNoTable) {
-		s.log.Warn(what+" is tried again later", "cause", err)
+		s.log.Warn(what+" failed; will retry", "cause", err)
 	}
 }
 
@@ -50,9 +50,9 @@ func (s *Store) tend(ctx context.Context) {
 		}
 		next = tick.After(tendEvery)
 		for what, err := range map[string]error{
-			"hand-over":             s.handOver(ctx),
-			"collection of garbage": s.collect(ctx, partly),
-			"compaction":            s.compactAll(ctx),
+			"hand-over":          s.handOver(ctx),
+			"garbage collection": s.collect(ctx, partly),
+			"compaction":         s.compactAll(ctx),
 		} {
 			if err != nil {
 				s.complain(what, err)
@@ -157,9 +157,9 @@ func (s *Store) onSchedule(ctx context.Context) {
 		now := s.cfg.Now()
 		if s.returned.Swap(false) || now.After(orphans) {
 			_, err := s.CollectOrphans(ctx)
-			s.complain("collection of orphans", err)
+			s.complain("orphan collection", err)
 			_, err = s.Leave(ctx)
-			s.complain("hand-over of places", err)
+			s.complain("shard slot handoff", err)
 			orphans = now.Add(orphansEvery)
 		}
 		if now.After(scrub) {

@@ -77,7 +77,7 @@ func (c *scrubbing) countMended() error {
 		}
 		if !needed {
 			c.report.Rotten -= records
-			c.s.log.Info("a rotten shard is needed by nobody and waits for its collection", "blob", id.id)
+			c.s.log.Info("corrupt shard is unreferenced; leaving it for garbage collection", "blob", id.id)
 			continue
 		}
 		h, _ := c.s.local.shardHeld(id.id, id.shard())
@@ -159,7 +159,7 @@ func (c *scrubbing) live(ctx context.Context) error {
 				gone[ref.ID] = struct{}{}
 			}
 		} else if err != nil {
-			c.s.log.Warn("shard not mended", "blob", ref.ID, "cause", err)
+			c.s.log.Warn("cannot repair shard", "blob", ref.ID, "cause", err)
 		}
 		if !counted {
 			c.report.Missing++

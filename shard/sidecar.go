@@ -82,7 +82,7 @@ func decodeEntry(b []byte) entry {
 // list writes a segment's sidecar. If that fails, it logs that the next start has to read the segment.
 func (d *disk) list(s *segment) {
 	if err := d.writeSidecar(s); err != nil {
-		d.cfg.log.Warn("lookup of a segment not written: the next start reads the segment", "segment", s.number, "cause", err)
+		d.cfg.log.Warn("cannot write segment index; the segment will be scanned at the next start", "segment", s.number, "cause", err)
 	}
 }
 
@@ -117,9 +117,9 @@ func (d *disk) writeSidecar(s *segment) error {
 
 var (
 	// errSidecar means that a sidecar does not match its segment.
-	errSidecar = errors.New("lookup file does not match its segment")
+	errSidecar = errors.New("index file does not match its segment")
 	// errCut means that a segment is shorter than its sidecar says.
-	errCut = errors.New("the file has been cut short")
+	errCut = errors.New("the file is truncated")
 )
 
 // readSidecar returns the listed records of a segment and the position up to which they are listed. If it returns

@@ -42,7 +42,7 @@ func (s *source) reclaim(n int64) {
 }
 
 // errLength means that the body does not have the announced length.
-var errLength = errors.New("body has another length than it said")
+var errLength = errors.New("body does not match its declared length")
 
 // full reads into b until b is full or the body ends. Fewer bytes without an error mean that the body has ended.
 func (s *source) full(b []byte) (n int, err error) {
@@ -88,7 +88,7 @@ func (s *source) more() (bool, error) {
 func (s *source) end() error {
 	more, err := s.more()
 	if more {
-		return fmt.Errorf("%w: it goes on after %d bytes", errLength, s.taken)
+		return fmt.Errorf("%w: it is longer than %d bytes", errLength, s.taken)
 	}
 	return err
 }

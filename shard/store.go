@@ -67,7 +67,7 @@ type Index interface {
 
 func (c *Config) setDefaults() error {
 	if c.Node == "" || c.FS == nil || c.Dir == "" && len(c.Disks) == 0 || c.Control == nil || c.Peers == nil || c.Now == nil || c.Rand == nil || c.Log == nil {
-		return errors.New("shard: Config lacks a part that has no default")
+		return errors.New("shard: Config is missing a required field")
 	}
 	if c.ExpiryClock == nil {
 		c.ExpiryClock = c.Now
@@ -188,7 +188,7 @@ func (s *Store) heldOn(ctx context.Context, node fsm.NodeID, blobs []ID) ([][]He
 	}
 	h, err := s.cfg.Peers.Held(ctx, node, blobs)
 	if err == nil && len(h) != len(blobs) {
-		err = fmt.Errorf("node %s answered for %d of %d blobs: %w", node, len(h), len(blobs), ErrUnavailable)
+		err = fmt.Errorf("node %s returned results for %d of %d blobs: %w", node, len(h), len(blobs), ErrUnavailable)
 	}
 	return h, s.note(ctx, node, err)
 }

@@ -28,7 +28,7 @@ func (d *disk) examine(names []string) {
 	case slices.Contains(names, repairName):
 		cause, err := vfs.ReadFile(d.cfg.fs, d.path(repairName))
 		if err != nil || len(cause) == 0 {
-			cause = []byte("an earlier repair has not ended")
+			cause = []byte("an earlier repair did not finish")
 		}
 		d.wound = wound{string(cause), 1}
 	case d.newest == 0:
@@ -44,7 +44,8 @@ func (d *disk) hurt(cause string) {
 	d.noting.Lock()
 	defer d.noting.Unlock()
 	if err := d.noteWound(cause); err != nil {
-		d.cfg.log.Warn("a full repair is due, which a restart would forget", "dir", d.cfg.dir, "cause", err)
+		d.cfg.log.Warn("cannot record that a full repair is pending; it will not resume after a restart",
+			"dir", d.cfg.dir, "cause", err)
 	}
 }
 
@@ -88,7 +89,7 @@ func (d *disk) heal(mended wound) error {
 // copy of itself. The repair begins at once and continues after a restart. Health.Repairing is cause until it has
 // ended. Distrust returns when the cause is durable, or when it cannot be made durable.
 func (s *Store) Distrust(cause string) {
-	s.log.Warn("shards may be missing on this node: every blob is looked at", "cause", cause)
+	s.log.Warn("shards may be missing on this node; checking all blobs", "cause", cause)
 	s.local.hurt(s.stopped, cause)
 	select {
 	case s.repair.due <- struct{}{}:

@@ -103,7 +103,7 @@ type lane struct {
 }
 
 // errPassedOver means that a node was skipped.
-var errPassedOver = errors.New("node was known not to answer")
+var errPassedOver = errors.New("node is known to be unreachable")
 
 // empty reports whether the body has no bytes. Nothing is stored then.
 func (w *writer) empty() (bool, error) {
@@ -423,7 +423,8 @@ func (w *writer) abandon() {
 	w.s.background.Go(func() {
 		err := w.s.deleteEverywhere(w.s.stopped, w.nodes, []Deletion{{Ref: ref, Shard: WholeBlob}})
 		if err != nil {
-			w.s.log.Info("shards of a failed write stay until garbage collection", "blob", ref.ID, "cause", err)
+			w.s.log.Info("cannot delete the shards of a failed write; leaving them for garbage collection",
+				"blob", ref.ID, "cause", err)
 		}
 	})
 }

@@ -64,11 +64,11 @@ func (l *lab) runARM(t *testing.T, kind types.InstanceType) (string, error) {
 }
 
 func emulationIsChosen(t *testing.T, l *lab) {
-	if id, err := l.runARM(t, types.InstanceTypeT4gNano); err == nil || !strings.Contains(err.Error(), "arm64, whose guests no node runs") {
+	if id, err := l.runARM(t, types.InstanceTypeT4gNano); err == nil || !strings.Contains(err.Error(), "arm64 architecture, which no node supports") {
 		t.Errorf("a node that emulates nothing runs %s: %v", id, err)
 	}
 	n := l.Nodes[0]
-	if out, err := hive(t, "config", "emulate=x86_64", "--hive-dir", n.Dir); err == nil || !strings.Contains(err.Error(), "need no emulation") {
+	if out, err := hive(t, "config", "emulate=x86_64", "--hive-dir", n.Dir); err == nil || !strings.Contains(err.Error(), "needs no emulation") {
 		t.Errorf("the host's own architecture is emulated: %s%v", out, err)
 	}
 	_, err := hive(t, "config", "emulate=arm64", "--hive-dir", n.Dir)

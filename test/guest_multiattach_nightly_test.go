@@ -58,7 +58,7 @@ func (s *sharer) moveTo(t *testing.T, to *rig.Node) {
 	t.Helper()
 	waitFor(t, to.Name+" to take guests", func() error { // a node that has just started still counts as absent
 		out, err := hive(t, "instance", "migrate", s.id, "--to", to.Name, "--hive-dir", to.Dir)
-		if err != nil && !strings.Contains(out, "does not answer") {
+		if err != nil && !strings.Contains(out, "is not responding") {
 			t.Fatalf("%v: %s", err, out)
 		}
 		return err

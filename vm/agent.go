@@ -141,7 +141,7 @@ func New(cfg Config) (*Agent, error) {
 		return nil, errors.New("vm: control, volumes, network, sealer, clock and log are needed")
 	}
 	if len(cfg.RunDir) > 70 {
-		return nil, fmt.Errorf("vm: %s: too long for the names of sockets in it", cfg.RunDir)
+		return nil, fmt.Errorf("vm: %s: path is too long for a socket directory", cfg.RunDir)
 	}
 	for _, dir := range []string{cfg.Dir, cfg.RunDir} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -183,7 +183,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	supervise.Loop(ctx, worker, func(context.Context) { a.dispatch(ctx) }) // the guests' goroutines outlive a restart
 	a.workers.Wait()
 	if left := a.left(); len(left) > 0 {
-		a.cfg.Log.Info("guests go on without the daemon", "count", len(left), "instances", left)
+		a.cfg.Log.Info("instances keep running without the daemon", "count", len(left), "instances", left)
 	}
 	return nil
 }
@@ -228,7 +228,7 @@ func (a *Agent) probe(ctx context.Context) {
 	}
 	if err == nil {
 		if err = a.confinement(ctx, binary, &h); err != nil {
-			h.why += "; they are less confined than they could be: the log says why" // for hive status
+			h.why += "; QEMU is not fully sandboxed: see the log" // for hive status
 		}
 	}
 	if ctx.Err() != nil {
@@ -238,12 +238,12 @@ func (a *Agent) probe(ctx context.Context) {
 	a.host = h
 	a.mu.Unlock()
 	close(a.probed)
-	a.cfg.Log.Info("guests run by "+h.accel, "why", h.why, "sandbox", h.sandbox, "jail", h.jail)
+	a.cfg.Log.Info("instances use "+h.accel, "why", h.why, "sandbox", h.sandbox, "jail", h.jail)
 	if err != nil {
-		a.cfg.Log.Warn("guests are less confined than they could be", "cause", err)
+		a.cfg.Log.Warn("QEMU is not fully sandboxed", "cause", err)
 	}
 	if err := a.cgroups.Check(); err != nil {
-		a.cfg.Log.Warn("a busy guest can slow down the others", "cause", err)
+		a.cfg.Log.Warn("a busy instance can slow down the others", "cause", err)
 	}
 }
 
@@ -254,7 +254,7 @@ func (a *Agent) Accel() (accel, why string) {
 	accel, why = a.host.accel, a.host.why
 	a.mu.Unlock()
 	if accel != "" && a.cgroups.Check() != nil {
-		why += "; a busy guest can slow down the others: `hive doctor` says why"
+		why += "; a busy instance can slow down the others: run `hive doctor`"
 	}
 	return accel, why
 }
@@ -267,7 +267,7 @@ func (a *Agent) catchUp(ctx context.Context) {
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		a.complain("guests are not looked after yet: no answer from the control group", err)
+		a.complain("cannot reconcile instances yet: the control group is not responding", err)
 		pause(ctx, retry)
 	}
 }
@@ -306,7 +306,7 @@ func (a *Agent) wakeAll(ctx context.Context, all bool) {
 		return nil
 	})
 	if err != nil {
-		a.complain("guests cannot be looked after", err)
+		a.complain("cannot reconcile instances", err)
 		return
 	}
 	for id, mark := range marks {
@@ -331,7 +331,7 @@ func markOf(v *fsm.View, i fsm.Instance) uint64 {
 func (a *Agent) sweep(ctx context.Context) {
 	here, err := os.ReadDir(a.cfg.Dir)
 	if err != nil {
-		a.complain("guests cannot be looked after", err)
+		a.complain("cannot reconcile instances", err)
 		return
 	}
 	for _, e := range here {

@@ -45,7 +45,7 @@ func (g *guest) arrive(ctx context.Context, o offer) (answer arrivalAnswer, err 
 		return answer, err
 	}
 	if !r.mine || r.Boot != o.Boot || r.State != fsm.InstanceRunning {
-		return answer, immovable("it is not running on %s any more", o.From)
+		return answer, immovable("it is no longer running on %s", o.From)
 	}
 	for g.st != nil { // what an earlier attempt has left, or an earlier time here
 		if err := g.fence(ctx); err != nil {
@@ -66,18 +66,18 @@ func (g *guest) arrive(ctx context.Context, o offer) (answer arrivalAnswer, err 
 		return answer, err
 	}
 	g.arrival = &arrival{until: g.a.cfg.Clock().Add(offerTime)}
-	g.set("is coming from " + string(o.From))
+	g.set("is migrating from " + string(o.From))
 	if err := g.prepare(ctx, r, o, spec); err != nil {
 		return answer, errors.Join(err, g.turnAway(context.WithoutCancel(ctx)))
 	}
-	g.log.Info("a guest is coming", "from", o.From)
+	g.log.Info("incoming migration started", "from", o.From)
 	return arrivalAnswer{Waits: true}, g.setCapabilities(ctx, map[string]bool{"events": true})
 }
 
 // suits checks whether the guest can go on on this node's processor.
 func suits(o offer, spec qemu.Spec) error {
 	if spec.Accel != o.Accel {
-		return immovable("guests run by %s here, and it runs by %s", spec.Accel, o.Accel)
+		return immovable("this node uses %s, but the instance uses %s", spec.Accel, o.Accel)
 	}
 	if o.Accel != qemu.KVM || o.Model != nil && len(o.Model.Properties) > 0 { // checkCPU compares those
 		return nil
@@ -87,7 +87,7 @@ func suits(o offer, spec qemu.Spec) error {
 		return err
 	}
 	if lacks := slices.DeleteFunc(slices.Clone(o.CPU), func(f string) bool { return slices.Contains(has, f) }); len(lacks) > 0 {
-		return immovable("the processor here lacks %s", strings.Join(lacks, ", "))
+		return immovable("this node's CPU lacks %s", strings.Join(lacks, ", "))
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 	for _, x := range r.disks {
 		at, ok := o.Volumes[x.ID]
 		if !ok {
-			return immovable("its volume %s is just being attached", x.ID)
+			return immovable("its volume %s is still being attached", x.ID)
 		}
 		socket, export, err := g.reachVolume(ctx, x, o.From)
 		if err != nil {
@@ -126,7 +126,7 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 		}
 		at, ok := o.Interfaces[n.ID]
 		if !ok {
-			return immovable("its interface %s is just being attached", n.ID)
+			return immovable("its interface %s is still being attached", n.ID)
 		}
 		tap, err := g.a.cfg.Network.Await(ctx, n.ID)
 		if err != nil {
@@ -145,7 +145,7 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 		return err
 	}
 	if version != o.Version && o.Accel == qemu.TCG {
-		return immovable("QEMU %s is here, whose emulated processor differs from that of %s", version, o.Version)
+		return immovable("this node has QEMU %s, whose emulated CPU differs from that of %s", version, o.Version)
 	}
 	return g.checkCPU(ctx, spec.CPU.Properties)
 }
@@ -200,7 +200,7 @@ func (g *guest) openArrived(ctx context.Context, given map[fsm.VolumeID]uint64) 
 	return err
 }
 
-var errNoArrival = errors.New("the QEMU process for the incoming guest has ended")
+var errNoArrival = errors.New("the QEMU process for the incoming guest has exited")
 
 // resumeArrived resumes a guest that belongs to this node by now, unless it has resumed already.
 func (g *guest) resumeArrived(ctx context.Context, boot uint64) error {
@@ -286,7 +286,7 @@ func (g *guest) arriving(ctx context.Context, r record) (time.Duration, error) {
 		if !here {
 			return soon, g.turnAway(ctx)
 		}
-		g.log.Warn("the guest was lost on its way here", "words", g.lastWords())
+		g.log.Warn("the guest was lost during migration", "words", g.lastWords())
 		g.st.Arriving, g.arrival = false, nil
 		return soon, g.save() // and it is started again, as after a crash
 	}
@@ -320,7 +320,7 @@ func (g *guest) arriving(ctx context.Context, r record) (time.Duration, error) {
 			return 0, err
 		}
 	}
-	g.log.Info("the guest goes on here", "status", status)
+	g.log.Info("incoming migration completed", "status", status)
 	g.st.Arriving, g.arrival = false, nil
 	g.set("")
 	return soon, g.save()
@@ -343,6 +343,6 @@ func (g *guest) turnAway(ctx context.Context) error {
 	if err := g.close(ctx); err != nil {
 		return err
 	}
-	g.log.Info("the guest does not come")
+	g.log.Info("incoming migration aborted")
 	return g.drop()
 }

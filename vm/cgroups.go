@@ -49,6 +49,6 @@ func (g *guest) limitAdopted(r record) {
 // tellUnlimited logs why a guest has no cgroup, unless no guest here has one: the agent has logged that at its start.
 func (g *guest) tellUnlimited(err error) {
 	if !errors.Is(err, cgroup.ErrNone) {
-		g.log.Warn("the guest runs without limits of its own", "err", err)
+		g.log.Warn("instance is running without resource limits", "err", err)
 	}
 }

@@ -101,7 +101,7 @@ func TestAHostWithoutCgroupsTellsWhatThatMeans(t *testing.T) {
 	w := newWorld(t)
 	w.cfg.Cgroups = filepath.Join(t.TempDir(), "none")
 	w.start()
-	const words = "; a busy guest can slow down the others: `hive doctor` says why"
+	const words = "; a busy instance can slow down the others: run `hive doctor`"
 	var why string
 	w.untilTrue("the probe", func() bool { _, why = w.agent.Accel(); return why != "" })
 	if len(why) <= len(words) || why[len(why)-len(words):] != words {

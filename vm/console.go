@@ -50,7 +50,7 @@ func (a *Agent) Console(ctx context.Context, id fsm.InstanceID) ([]byte, time.Ti
 	}
 	if g.monitor() != nil {
 		if err := g.drainConsole(ctx); err != nil {
-			g.log.Debug("console not read from QEMU", "err", err) // the file's content is returned
+			g.log.Debug("cannot read console output from QEMU", "err", err) // the file's content is returned
 		}
 	}
 	g.console.Lock()
@@ -86,7 +86,7 @@ func (g *guest) keepConsole(ctx context.Context) {
 		return
 	}
 	if err := g.drainConsole(ctx); err != nil {
-		g.log.Debug("console not read from QEMU", "err", err) // QEMU may have ended; the file has the earlier output
+		g.log.Debug("cannot read console output from QEMU", "err", err) // QEMU may have ended; the file has the earlier output
 	}
 }
 

@@ -62,9 +62,9 @@ func (g *guest) depart(ctx context.Context, to fsm.NodeCapacity, tell func(Movin
 	case g.st == nil || g.proc == nil || g.proc.Gone() || r.State != fsm.InstanceRunning || r.Boot != g.st.Boot:
 		return out, fmt.Errorf("%s: %w", g.id, ErrNotRunning)
 	case r.GPUs > 0:
-		return out, immovable("it has a GPU of its host, whose state cannot be copied; it can be stopped, and started on another node")
+		return out, immovable("the state of its passthrough GPU cannot be copied; stop the instance and start it on another node")
 	}
-	g.set("is moving to " + string(to.Node))
+	g.set("is migrating to " + string(to.Node))
 	if err := g.connect(ctx); err != nil {
 		return out, err
 	}
@@ -75,7 +75,7 @@ func (g *guest) depart(ctx context.Context, to fsm.NodeCapacity, tell func(Movin
 	if err != nil {
 		return out, err
 	}
-	g.log.Info("the guest begins to move", "to", to.Node)
+	g.log.Info("live migration started", "to", to.Node)
 	began := g.a.cfg.Clock()
 	life := g.a.lifetime() // from now on it does not matter whether somebody waits for the answer
 	var there arrivalAnswer
@@ -98,11 +98,12 @@ func (g *guest) depart(ctx context.Context, to fsm.NodeCapacity, tell func(Movin
 	defer cancel()
 	if there.Waits {
 		if err := g.askPeer(last, to.Node, http.MethodPost, "arrival/resume", r.Boot+1, nil); err != nil {
-			return out, fmt.Errorf("the instance is on %s now, which has not confirmed that it runs: %w", to.Node, err)
+			return out, fmt.Errorf("the instance is now on %s, which has not confirmed that it is running: %w",
+				to.Node, err)
 		}
 	}
 	out.Pause += g.since(loaded).Milliseconds()
-	g.log.Info("the guest has moved", "to", to.Node, "took", g.since(began).Round(time.Millisecond), "pause_ms", out.Pause)
+	g.log.Info("live migration completed", "to", to.Node, "took", g.since(began).Round(time.Millisecond), "pause_ms", out.Pause)
 	return out, g.leave(last, to.Node)
 }
 
@@ -118,7 +119,7 @@ func (g *guest) describe(ctx context.Context, r record) (offer, error) {
 		return o, err
 	}
 	if !has.nicPorts {
-		return o, immovable("an earlier version has started it; it can move once it has been stopped and started")
+		return o, immovable("it was started by an earlier version; stop and start it to enable live migration")
 	}
 	for _, x := range r.disks {
 		name := g.deviceOf(x.ID, x.GuestGeneration())
@@ -167,15 +168,15 @@ func (g *guest) unsettled(r record) string {
 	}
 	for _, x := range r.disks {
 		if x.Attachment.State != fsm.Attached || g.st.Volumes[x.ID] != x.GuestGeneration() || x.Grows() {
-			return "its volume " + string(x.ID) + " is just being changed"
+			return "its volume " + string(x.ID) + " is being modified"
 		}
 	}
 	if len(r.disks) != len(g.st.Volumes) || len(r.more) != len(g.st.Interfaces) {
-		return "a volume or an interface is just being attached or detached"
+		return "a volume or an interface is being attached or detached"
 	}
 	for _, n := range r.more {
 		if n.State != "" {
-			return "its interface " + string(n.ID) + " is just being changed"
+			return "its interface " + string(n.ID) + " is being modified"
 		}
 	}
 	return ""
@@ -208,7 +209,7 @@ func (g *guest) handOver(ctx context.Context, r record, to fsm.NodeCapacity) (bo
 		case failed == nil && refused:
 			return false, err
 		}
-		g.log.Warn("the cluster does not say yet where the guest goes on", "err", errors.Join(err, failed))
+		g.log.Warn("waiting for the cluster to confirm the instance's node", "err", errors.Join(err, failed))
 		pause(ctx, retry)
 	}
 	return false, errEnding // the next daemon learns it
@@ -244,7 +245,7 @@ func (g *guest) giveVolumes(ctx context.Context, r record, to fsm.NodeID) (map[f
 		}
 		err = g.a.cfg.Control.Propose(ctx, cmd)
 		if err != nil && !stale(err) {
-			g.log.Warn("the volumes have not changed their node yet", "to", to, "err", err)
+			g.log.Warn("volume ownership has not been transferred yet", "to", to, "err", err)
 			pause(ctx, retry)
 		}
 		if err := g.a.cfg.Control.ReadIndex(ctx); err != nil {
@@ -260,12 +261,13 @@ func (g *guest) stay(ctx context.Context, to fsm.NodeID, cause error) error {
 	defer cancel()
 	var reason string
 	if away := g.askPeer(calling, to, http.MethodDelete, "arrival", nil, &reason); away != nil {
-		g.log.Info("the other node clears up by itself", "node", to, "err", away)
+		g.log.Info("cannot cancel the migration on the target node; it will clean up automatically",
+			"node", to, "err", away)
 	}
 	if reason != "" && errors.Is(cause, errTransfer) {
 		cause = immovable("%v; QEMU on %s: %s", cause, to, reason)
 	}
-	g.log.Warn("the guest stays, for it could not move", "to", to, "err", cause)
+	g.log.Warn("live migration failed; the instance remains on this node", "to", to, "err", cause)
 	return cause
 }
 
@@ -338,7 +340,7 @@ func (g *guest) leave(ctx context.Context, to fsm.NodeID) error {
 			err = g.askPeer(ctx, to, http.MethodPost, "arrival/console", text, nil)
 		}
 		if err != nil {
-			g.log.Warn("what the guest has printed here stays here", "err", err)
+			g.log.Warn("cannot transfer console output to the target node", "err", err)
 		}
 	}
 	if err := g.kill(ctx); err != nil {

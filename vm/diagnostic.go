@@ -61,7 +61,7 @@ func (a *Agent) handleDiagnostics(mux *http.ServeMux) {
 		}
 		w.Header().Set("Content-Type", "application/octet-stream")
 		if _, err := w.Write(text); err != nil {
-			a.cfg.Log.Debug("UEFI variables not sent", "err", err) // the client has gone
+			a.cfg.Log.Debug("cannot send UEFI variables", "err", err) // the client has gone
 		}
 	})
 }

@@ -14,7 +14,7 @@ type errand struct {
 	done chan error // has room for the answer
 }
 
-var errEnding = errors.New("the daemon of this node is ending")
+var errEnding = errors.New("the daemon on this node is shutting down")
 
 // ask has the instance's goroutine do something, and waits for it. ctx ends for the work when the daemon ends.
 func (a *Agent) ask(ctx context.Context, id fsm.InstanceID, do func(context.Context, *guest) error) error {
@@ -52,7 +52,7 @@ func (a *Agent) submit(life context.Context, id fsm.InstanceID, o errand) error 
 	case a.wakeLocked(life, id, 0, true).errands <- o:
 		return nil
 	default:
-		return errors.New("something else is being done with the instance: try again later")
+		return errors.New("another operation on the instance is in progress: try again later")
 	}
 }
 

@@ -30,7 +30,7 @@ func (g *guest) growVolume(ctx context.Context, x fsm.Volume) error {
 		if err := g.execute(ctx, "block_resize", map[string]any{"node-name": name, "size": size}, nil); err != nil {
 			return err
 		}
-		g.log.Info("the guest sees that a volume has grown", "volume", x.ID, "size_gib", x.Size)
+		g.log.Info("guest notified of the new volume size", "volume", x.ID, "size_gib", x.Size)
 	}
 	return g.propose(ctx, &fsm.SetVolumeResized{ID: x.ID, Generation: x.GuestGeneration(), Size: x.Size, Now: g.a.now()})
 }

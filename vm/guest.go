@@ -144,7 +144,7 @@ func (g *guest) iterate(ctx context.Context) bool {
 // complain logs an error, once for as long as it stays the same.
 func (g *guest) complain(err error) {
 	if err.Error() != g.failure {
-		g.log.Warn("instance needs another try", "err", err)
+		g.log.Warn("cannot reconcile instance; will retry", "err", err)
 		g.failure = err.Error()
 	}
 }
@@ -189,7 +189,7 @@ func (g *guest) release() {
 			continue
 		}
 		if err := p.Close(); err != nil {
-			g.log.Warn("letting go of the process", "err", err)
+			g.log.Warn("cannot release the process handle", "err", err)
 		}
 	}
 }
@@ -241,7 +241,7 @@ func (g *guest) reopen(ctx context.Context) error {
 	var errs []error
 	for id, generation := range g.st.Volumes {
 		if _, _, err := g.a.cfg.Volumes.Attach(ctx, id, generation); err != nil {
-			errs = append(errs, fmt.Errorf("open volume %s again: %w", id, err))
+			errs = append(errs, fmt.Errorf("reopen volume %s: %w", id, err))
 		}
 	}
 	g.open = len(errs) == 0
@@ -300,7 +300,7 @@ func (g *guest) running(ctx context.Context) error {
 	}
 	if err == nil {
 		g.set("")
-		g.log.Info("instance runs", "pid", g.st.Process.PID, "accel", g.st.Accel)
+		g.log.Info("instance is running", "pid", g.st.Process.PID, "accel", g.st.Accel)
 	}
 	return err
 }
@@ -352,8 +352,8 @@ func stateOf(r record) *state {
 // fence kills a guest that must not run on this node.
 func (g *guest) fence(ctx context.Context) error {
 	if g.proc != nil && !g.proc.Gone() {
-		g.log.Warn("this guest is not this node's to run any more: killed", "boot", g.st.Boot)
-		g.set("is being ended: it is not this node's any more")
+		g.log.Warn("guest killed: the instance is no longer assigned to this node", "boot", g.st.Boot)
+		g.set("is being stopped: it is no longer assigned to this node")
 		return g.kill(ctx)
 	}
 	if err := g.close(ctx); err != nil {
@@ -388,7 +388,7 @@ func (g *guest) close(ctx context.Context) error {
 		return err
 	}
 	for id, generation := range g.st.Volumes {
-		g.set("waits for volume " + string(id) + " to be closed")
+		g.set("is waiting for volume " + string(id) + " to be closed")
 		if err := g.a.cfg.Volumes.Detach(ctx, id, generation); err != nil {
 			return err
 		}

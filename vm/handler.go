@@ -36,7 +36,7 @@ func (a *Agent) Handler() http.Handler {
 		w.Header().Set("Content-Type", "application/octet-stream")
 		w.Header().Set(consoleTime, strconv.FormatInt(ms, 10))
 		if _, err := w.Write(text); err != nil {
-			a.cfg.Log.Debug("console not sent", "err", err) // the client has gone
+			a.cfg.Log.Debug("cannot send console output", "err", err) // the client has gone
 		}
 	})
 	mux.HandleFunc("GET /instance/{id}/screen", func(w http.ResponseWriter, r *http.Request) {
@@ -47,7 +47,7 @@ func (a *Agent) Handler() http.Handler {
 		}
 		w.Header().Set("Content-Type", "image/jpeg")
 		if _, err := w.Write(picture); err != nil {
-			a.cfg.Log.Debug("screen not sent", "err", err) // the client has gone
+			a.cfg.Log.Debug("cannot send screenshot", "err", err) // the client has gone
 		}
 	})
 	mux.HandleFunc("POST /instance/{id}/move", a.handleMove)
@@ -74,7 +74,7 @@ func (a *Agent) handleMove(w http.ResponseWriter, r *http.Request) {
 	flush := http.NewResponseController(w)
 	say := func(report moveReport) {
 		if err := errors.Join(json.NewEncoder(w).Encode(report), flush.Flush()); err != nil {
-			a.cfg.Log.Debug("progress of a move not sent", "err", err) // the client has gone
+			a.cfg.Log.Debug("cannot send migration progress", "err", err) // the client has gone
 		}
 	}
 	out, err := a.Move(r.Context(), fsm.InstanceID(r.PathValue("id")), to, func(m Moving) { say(moveReport{Moving: m}) })
@@ -106,7 +106,7 @@ func AskToMove(ctx context.Context, client *http.Client, base string, id fsm.Ins
 	for lines := json.NewDecoder(resp.Body); ; {
 		var m moveReport
 		if err := lines.Decode(&m); err != nil {
-			return Moving{}, fmt.Errorf("%s has not told how the move ended: %w", base, err)
+			return Moving{}, fmt.Errorf("%s did not report the result of the migration: %w", base, err)
 		}
 		switch {
 		case m.Immovable:
@@ -158,7 +158,7 @@ func arrivalCall[In, Out any](a *Agent, do func(*guest, context.Context, In) (Ou
 			return
 		}
 		if err := json.NewEncoder(w).Encode(out); err != nil {
-			a.cfg.Log.Debug("answer about a guest that moves not sent", "err", err) // the other node has gone
+			a.cfg.Log.Debug("cannot send migration response", "err", err) // the other node has gone
 		}
 	}
 }

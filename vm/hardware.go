@@ -48,7 +48,7 @@ func (g *guest) cpuProperties(ctx context.Context) (map[string]string, error) {
 		return nil, err
 	}
 	if len(cpus) == 0 {
-		return nil, errors.New("QEMU lists no processor")
+		return nil, errors.New("QEMU reports no CPUs")
 	}
 	// The static expansion of any model names the properties that define a model.
 	var expansion struct {
@@ -86,7 +86,7 @@ func (g *guest) checkCPU(ctx context.Context, want map[string]string) error {
 		return err
 	}
 	if have["vendor"] != want["vendor"] {
-		return immovable("the CPU vendor is %s, and the guest's is %s", have["vendor"], want["vendor"])
+		return immovable("the CPU vendor is %s, but the instance requires %s", have["vendor"], want["vendor"])
 	}
 	lacks := slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(name string) bool {
 		return want[name] != "on" || have[name] == "on"

@@ -41,7 +41,7 @@ func (g *guest) openTaps(ctx context.Context, r record, spec *qemu.Spec) (taps [
 		return nil, nil
 	}
 	if r.nic.MAC == "" {
-		return nil, fmt.Errorf("%w: there is no interface %s", qemu.ErrSpec, r.Interface)
+		return nil, fmt.Errorf("%w: interface %s does not exist", qemu.ErrSpec, r.Interface)
 	}
 	all := append([]fsm.Interface{r.nic}, r.more...)
 	spec.NICs = append([]qemu.NIC{{MAC: r.nic.MAC}}, nicsOf(r.more)...)
@@ -112,7 +112,7 @@ func (g *guest) settleAttachment(ctx context.Context, n fsm.Interface) error {
 // giveInterface plugs an interface into the guest and records that. Steps that are already done are skipped.
 func (g *guest) giveInterface(ctx context.Context, n fsm.Interface, nic qemu.NIC, has *devices) error {
 	if g.st.Interfaces[n.ID] != nic.Name {
-		g.set("is being given interface " + string(n.ID))
+		g.set("is attaching interface " + string(n.ID))
 		if g.st.Interfaces == nil {
 			g.st.Interfaces = map[fsm.InterfaceID]string{}
 		}
@@ -125,7 +125,7 @@ func (g *guest) giveInterface(ctx context.Context, n fsm.Interface, nic qemu.NIC
 		if err := g.plugInterface(ctx, n.ID, nic, has); err != nil {
 			return fmt.Errorf("interface %s: %w", n.ID, err)
 		}
-		g.log.Info("interface plugged in", "interface", n.ID)
+		g.log.Info("interface attached", "interface", n.ID)
 	}
 	if n.State != fsm.Attaching {
 		return nil
@@ -174,7 +174,7 @@ func (g *guest) takeInterface(ctx context.Context, id fsm.InterfaceID, has devic
 	g.set("") // not busy: the guest may take any time, and the next daemon continues
 	u, now := g.leaving[id], g.a.cfg.Clock()
 	if u == nil {
-		g.log.Info("the guest is asked to let go of an interface", "interface", id)
+		g.log.Info("interface detach requested", "interface", id)
 		u = &unplug{first: now}
 		if g.leaving == nil {
 			g.leaving = map[fsm.InterfaceID]*unplug{}
@@ -182,7 +182,7 @@ func (g *guest) takeInterface(ctx context.Context, id fsm.InterfaceID, has devic
 		g.leaving[id] = u
 	}
 	if force && now.Sub(u.first) >= forceAfter {
-		g.log.Warn("the guest did not let go of an interface in time: cut off", "interface", id)
+		g.log.Warn("the guest did not release the interface in time; forcing detach", "interface", id)
 		return 0, g.unplugInterface(ctx, id)
 	}
 	if left := unplugAgain - now.Sub(u.last); left > 0 {
@@ -200,7 +200,7 @@ func (g *guest) unplugInterface(ctx context.Context, id fsm.InterfaceID) error {
 	if err := g.a.cfg.Network.Unplug(ctx, id); err != nil {
 		return err
 	}
-	g.log.Info("interface unplugged", "interface", id)
+	g.log.Info("interface detached", "interface", id)
 	delete(g.st.Interfaces, id)
 	delete(g.leaving, id)
 	return g.save()

@@ -113,7 +113,7 @@ func (g *guest) limitVolume(ctx context.Context, x fsm.Volume) error {
 		if err := g.execute(ctx, "block_set_io_throttle", args, nil); err != nil {
 			return err
 		}
-		g.log.Info("a volume has its performance", "volume", x.ID, "type", x.Type, "iops", want.IOPS, "bytes_per_second", want.Rate)
+		g.log.Info("volume I/O limits applied", "volume", x.ID, "type", x.Type, "iops", want.IOPS, "bytes_per_second", want.Rate)
 	}
 	if g.limited == nil {
 		g.limited = map[fsm.VolumeID]limited{}

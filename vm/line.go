@@ -65,7 +65,7 @@ func (g *guest) openLine(ctx context.Context) (net.Conn, error) {
 		g.setLine(nil)
 		return nil, errors.Join(err, ours.Close())
 	}
-	g.log.Info("somebody is connected to the serial console")
+	g.log.Info("serial console client connected")
 	rest := context.WithoutCancel(ctx) // the line may last longer than its first reader
 	supervise.Go(g.a.lifetime(), worker, func() {
 		defer g.closeLine(rest, l)
@@ -87,9 +87,9 @@ func (g *guest) closeLine(ctx context.Context, l *line) {
 	err := g.ringSerial(ctx)
 	g.setLine(nil)
 	if err = errors.Join(err, l.qemu.Close()); err != nil {
-		g.log.Debug("the serial console is not read again yet", "err", err) // the next look does it, unless QEMU has ended
+		g.log.Debug("cannot resume reading the serial console yet", "err", err) // the next look does it, unless QEMU has ended
 	}
-	g.log.Info("nobody is connected to the serial console any more")
+	g.log.Info("serial console client disconnected")
 }
 
 // ringSerial has QEMU write the serial console to a ring buffer, as it does from its start.
@@ -195,7 +195,7 @@ func (g *guest) keepPrinted(text []byte) {
 	g.console.Lock()
 	defer g.console.Unlock()
 	if err := appendConsole(g.file(consoleFile), text); err != nil {
-		g.log.Warn("console not kept", "err", err)
+		g.log.Warn("cannot save console output", "err", err)
 	}
 }
 

@@ -105,7 +105,7 @@ func (g *guest) heard(ctx context.Context, e qmp.Event) {
 	}
 	if len(e.Data) > 0 {
 		if err := json.Unmarshal(e.Data, &data); err != nil {
-			g.log.Warn("event cannot be read", "event", e.Name, "err", err)
+			g.log.Warn("cannot parse QEMU event", "event", e.Name, "err", err)
 			return
 		}
 	}
@@ -115,7 +115,7 @@ func (g *guest) heard(ctx context.Context, e qmp.Event) {
 	case "RESET":
 		g.check = statusCheck{}
 	case "GUEST_PANICKED":
-		g.record(ctx, e, "the guest's kernel has panicked")
+		g.record(ctx, e, "guest kernel panicked")
 	case "BLOCK_IO_ERROR":
 		volume := data.Node
 		if i := strings.LastIndexByte(volume, '-'); i > len("vol-") {

@@ -133,7 +133,7 @@ func (g *guest) askPeer(ctx context.Context, node fsm.NodeID, method, what strin
 	case resp.StatusCode == http.StatusOK:
 		return nil
 	case resp.StatusCode == http.StatusNotFound:
-		return immovable("node %s has an earlier version of Hive, or runs no instances now", node)
+		return immovable("node %s runs an earlier version of Hive or is not accepting instances", node)
 	case resp.StatusCode == http.StatusConflict:
 		return immovable("node %s: %s", node, bytes.TrimPrefix(bytes.TrimSpace(text), []byte(ErrImmovable.Error()+": ")))
 	}

@@ -19,7 +19,7 @@ const (
 // Reasons why an instance cannot be opened.
 var (
 	ErrNotRunning = errors.New("the instance is not running")
-	ErrNoScreen   = errors.New("the instance has no screen: one that an earlier version has started gets it when it is stopped and started again")
+	ErrNoScreen   = errors.New("the instance has no screen: if an earlier version started it, stop and start it to add one")
 )
 
 // Open connects to an instance's serial console or screen, or to what another node needs in order to get it. Errors: ErrNotHere, ErrNotRunning,
@@ -42,7 +42,7 @@ func (a *Agent) Open(ctx context.Context, id fsm.InstanceID, what string) (net.C
 	case what == Screen:
 		return g.openScreen(ctx)
 	}
-	return nil, fmt.Errorf("an instance has no %q: it has a %s console and a %s", what, Serial, Screen)
+	return nil, fmt.Errorf("unknown console %q: expected %s or %s", what, Serial, Screen)
 }
 
 // running returns a guest that runs on this node.

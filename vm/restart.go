@@ -21,7 +21,7 @@ func (a *Agent) Restart(ctx context.Context, id fsm.InstanceID, to fsm.NodeCapac
 		case g.st == nil || g.proc == nil || g.proc.Gone() || r.State != fsm.InstanceRunning || r.Boot != g.st.Boot:
 			return fmt.Errorf("%s: %w", id, ErrNotRunning)
 		}
-		g.log.Info("the guest is shut down, to start on another node", "to", to.Node)
+		g.log.Info("shutting down the instance to restart it on another node", "to", to.Node)
 		g.st.Elsewhere, g.ending = &to, ending{}
 		return g.save()
 	})
@@ -36,10 +36,11 @@ func (g *guest) startElsewhere(ctx context.Context, r record) error {
 	err := g.a.cfg.Control.Propose(ctx, &fsm.MoveInstance{ID: g.id, Boot: r.Boot, Node: to.Node, Capacity: []fsm.NodeCapacity{to}, Restart: g.a.now()})
 	switch {
 	case err == nil:
-		g.log.Info("the instance starts on another node", "to", to.Node)
+		g.log.Info("starting the instance on another node", "to", to.Node)
 		return nil
 	case stale(err) || errors.Is(err, fsm.ErrLimit):
-		g.log.Warn("the instance cannot start on the other node: it starts here again", "to", to.Node, "err", err)
+		g.log.Warn("cannot start the instance on the target node; restarting it on this node",
+			"to", to.Node, "err", err)
 		g.st.Elsewhere, g.st.Off = nil, false
 		return errors.Join(g.save(), g.a.cfg.Control.ReadIndex(ctx))
 	}

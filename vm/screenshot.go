@@ -46,7 +46,7 @@ func (a *Agent) Screenshot(ctx context.Context, id fsm.InstanceID, wake bool) ([
 	}
 	picture, err := readPPM(f)
 	if err != nil {
-		return nil, fmt.Errorf("the screen of %s: %w", id, err)
+		return nil, fmt.Errorf("screenshot of %s: %w", id, err)
 	}
 	var out bytes.Buffer
 	err = jpeg.Encode(&out, picture, nil)
@@ -85,7 +85,7 @@ func readPPM(r io.Reader) (image.Image, error) {
 		return nil, err
 	}
 	if width < 1 || height < 1 || width > maxPixels/height || most != 255 {
-		return nil, fmt.Errorf("a picture of %d x %d pixels with %d colours", width, height, most)
+		return nil, fmt.Errorf("unsupported image of %d x %d pixels with %d colors", width, height, most)
 	}
 	out := image.NewRGBA(image.Rect(0, 0, width, height))
 	for at := 0; at < len(out.Pix); at += 4 {

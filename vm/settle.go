@@ -47,7 +47,7 @@ func (g *guest) settle(ctx context.Context, r record) error {
 	if err := g.propose(ctx, end); err != nil {
 		return err
 	}
-	g.log.Info("instance has ended", "state", end.State, "reason", end.Reason)
+	g.log.Info("instance shut down", "state", end.State, "reason", end.Reason)
 	return g.drop()
 }
 
@@ -75,7 +75,7 @@ func (g *guest) verdict(r record) *fsm.ObserveInstance {
 			Code: "Client.InstanceInitiatedShutdown", Message: "Client.InstanceInitiatedShutdown: Instance initiated shutdown",
 		}
 	default:
-		o.Reason = internal(fmt.Sprintf("QEMU %s: %s; it is not started again after %d crashes, each within %v of the start",
+		o.Reason = internal(fmt.Sprintf("QEMU %s: %s; not restarting after %d crashes, each within %v of starting",
 			g.proc.Status(), g.lastWords(), g.crashes(r), steady))
 	}
 	return o
@@ -102,9 +102,9 @@ func (g *guest) crashes(r record) int {
 // that start.
 func (g *guest) recover(ctx context.Context, r record, crashes int) error {
 	if crashes > 0 {
-		g.log.Warn("QEMU has crashed: the instance is started again", "status", g.proc.Status(), "words", g.lastWords(), "crashes", crashes)
+		g.log.Warn("QEMU crashed; restarting the instance", "status", g.proc.Status(), "words", g.lastWords(), "crashes", crashes)
 	} else {
-		g.log.Info("the guest was lost while no daemon was there: the instance is started again")
+		g.log.Info("the guest exited while the daemon was down; restarting the instance")
 	}
 	return g.propose(ctx, &fsm.RecoverInstance{ID: g.id, Boot: r.Boot, Crashes: crashes, Now: g.a.now()})
 }

@@ -57,7 +57,7 @@ func (g *guest) load() (*state, error) {
 	}
 	st := &state{}
 	if err := json.Unmarshal(raw, st); err != nil {
-		g.log.Warn("state of the instance cannot be read: what is left of it is ended", "err", err)
+		g.log.Warn("cannot read instance state; cleaning up the instance", "err", err)
 		return &state{}, nil // boots are numbered from 1
 	}
 	return st, nil

@@ -48,7 +48,7 @@ func (c *statusCheck) failure() string {
 	case c.status == "internal-error" || c.status == "io-error":
 		return "QEMU has stopped the guest: " + c.status
 	case c.misses >= missesBooting || c.online && c.misses >= missesOnline:
-		return "the guest does not answer ARP requests"
+		return "the guest does not respond to ARP requests"
 	}
 	return ""
 }

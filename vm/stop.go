@@ -29,19 +29,19 @@ func (g *guest) stop(ctx context.Context, r record) (time.Duration, error) {
 		return g.pull(ctx)
 	}
 	if err := g.connect(ctx); err != nil {
-		g.log.Warn("QEMU does not answer: the guest is ended by the plug", "err", err)
+		g.log.Warn("QEMU is not responding; forcing power-off", "err", err)
 		return g.pull(ctx)
 	}
 	off, err := g.poweredOff(ctx)
 	if err != nil {
-		g.log.Warn("QEMU does not answer: the guest is ended by the plug", "err", err)
+		g.log.Warn("QEMU is not responding; forcing power-off", "err", err)
 		return g.pull(ctx)
 	}
 	if off {
 		return g.pull(ctx)
 	}
 	if !g.ending.button.IsZero() && g.since(g.ending.button) >= limit {
-		g.log.Info("the guest did not power off in time: the plug is pulled", "limit", limit)
+		g.log.Info("the guest did not shut down in time; forcing power-off", "limit", limit)
 		return g.pull(ctx)
 	}
 	g.set("is stopping: the guest has until " + g.deadline(limit).Format(time.TimeOnly) + " to power off")
@@ -84,18 +84,18 @@ func (g *guest) pull(ctx context.Context) (time.Duration, error) {
 	now := g.a.cfg.Clock()
 	if g.ending.quit.IsZero() {
 		g.ending.quit = now
-		g.set("is stopping: waits for QEMU to end")
+		g.set("is stopping: waiting for QEMU to exit")
 		g.keepConsole(ctx)
 		if err := g.connect(ctx); err != nil {
 			return soon, g.kill(ctx)
 		}
 		if err := g.execute(ctx, "quit", nil, nil); err != nil && !g.proc.Gone() {
-			g.log.Debug("quit had no answer", "err", err) // usual: QEMU ends at once
+			g.log.Debug("QEMU did not respond to quit", "err", err) // usual: QEMU ends at once
 		}
 		return quitTime, nil
 	}
 	if now.Sub(g.ending.quit) >= quitTime {
-		g.log.Warn("QEMU did not end in time: killed")
+		g.log.Warn("QEMU did not exit in time; killing it")
 		return soon, g.kill(ctx)
 	}
 	return quitTime - now.Sub(g.ending.quit) + time.Millisecond, nil

@@ -70,4 +70,4 @@ func (a *Agent) stray(id fsm.InstanceID, file, pids string) (bool, error) {
 }
 
 // errMine says that a process is the one that the state wants.
-var errMine = errors.New("the process belongs here")
+var errMine = errors.New("the process is not orphaned")

@@ -104,7 +104,7 @@ func (g *guest) manufactureTPM(ctx context.Context, spec qemu.Spec) error {
 	for _, k := range keys {
 		public = append(public, fsm.EndorsementKey(k))
 	}
-	g.log.Info("the instance gets its TPM")
+	g.log.Info("creating the instance's TPM")
 	return g.saveTPM(ctx, public)
 }
 
@@ -166,7 +166,7 @@ func endTPM(ctx context.Context, dir string) error {
 func (g *guest) keepTPM(ctx context.Context) error {
 	if info, err := os.Stat(g.file(tpmLogFile)); err == nil && info.Size() > logMax {
 		if err := os.Truncate(g.file(tpmLogFile), 0); err != nil {
-			g.log.Warn("swtpm's log", "err", err)
+			g.log.Warn("swtpm log", "err", err)
 		}
 	}
 	return g.saveTPM(ctx, nil)

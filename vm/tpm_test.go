@@ -132,7 +132,7 @@ func TestAnInstanceWhoseTPMCannotBeOpenedGetsNoNewOne(t *testing.T) {
 	w.launch(withTPM)
 	w.decide(func(d *fsm.Draft) { fsm.TPMs.Save(d, instance, fsm.TPM{Node: other, State: []byte("damaged")}) })
 	w.start()
-	if i := w.untilState(fsm.InstanceTerminated); !strings.Contains(i.Reason.Message, "does not open") {
+	if i := w.untilState(fsm.InstanceTerminated); !strings.Contains(i.Reason.Message, "cannot decrypt") {
 		t.Errorf("%+v", i.Reason)
 	}
 }

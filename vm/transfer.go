@@ -70,7 +70,7 @@ func (g *guest) send(ctx context.Context, pauseFirst bool) error {
 }
 
 // errTransfer means that QEMU has given up a migration. The target usually knows why.
-var errTransfer = errors.New("the migration has failed")
+var errTransfer = errors.New("migration failed")
 
 // copyMemory waits until the migration is complete. QEMU throttles a guest that writes faster than it is copied.
 func (g *guest) copyMemory(ctx context.Context, r record, tell func(Moving)) (out Moving, err error) {
@@ -110,7 +110,7 @@ func (g *guest) stillMovable(before record) error {
 		return err
 	}
 	if !now.mine || now.State != fsm.InstanceRunning || now.Boot != before.Boot {
-		return immovable("it is %s meanwhile", now.State)
+		return immovable("it is now %s", now.State)
 	}
 	if why := g.unsettled(now); why != "" {
 		return immovable("%s", why)

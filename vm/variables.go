@@ -44,7 +44,7 @@ func (g *guest) firmware(r record) (qemu.Firmware, error) {
 	}
 	if r.SecureBoot { // it never begins without its variables, because it would then boot anything
 		if err := g.secureVariables(r.variables, f.Vars); err != nil {
-			return f, fmt.Errorf("firmware's variables: %w", err)
+			return f, fmt.Errorf("UEFI variables: %w", err)
 		}
 		return own, nil
 	}
@@ -53,14 +53,14 @@ func (g *guest) firmware(r record) (qemu.Firmware, error) {
 		if err == nil {
 			return own, nil
 		}
-		g.log.Warn("the firmware begins without its variables", "err", err)
+		g.log.Warn("starting the firmware without its saved variables", "err", err)
 	}
 	fresh, zeros, err := readVariables(f.Vars)
 	if err == nil {
 		err = g.placeVariables(fresh, int64(len(fresh))+zeros)
 	}
 	if err != nil {
-		return f, fmt.Errorf("firmware's variables: %w", err)
+		return f, fmt.Errorf("UEFI variables: %w", err)
 	}
 	return own, nil
 }
@@ -140,7 +140,7 @@ func (g *guest) writeVariables(saved []byte, template string) error {
 		return err
 	}
 	if n := int64(len(all)); n > size || n < size && zeros == 0 {
-		return fmt.Errorf("they have %d bytes, and those of this node's firmware %d", n, size)
+		return fmt.Errorf("the variable store is %d bytes, but this node's firmware expects %d", n, size)
 	}
 	return g.placeVariables(all, size)
 }
@@ -168,7 +168,7 @@ func (g *guest) keepVariables(ctx context.Context, ended bool) error {
 		return err
 	}
 	if packed.Len() > variablesMax {
-		return fmt.Errorf("the firmware has stored %d KiB, which is too much to keep in the cluster", packed.Len()>>10)
+		return fmt.Errorf("the UEFI variables (%d KiB) are too large to store in the cluster", packed.Len()>>10)
 	}
 	var cmd fsm.Command
 	err = g.a.cfg.Control.View(func(v *fsm.View) error {

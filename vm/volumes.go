@@ -135,7 +135,7 @@ func (g *guest) devices(ctx context.Context) (devices, error) {
 // giveVolume opens a volume, plugs it into the guest and records that. Steps that are already done are skipped.
 func (g *guest) giveVolume(ctx context.Context, x fsm.Volume, has devices) error {
 	if g.st.Volumes[x.ID] != x.GuestGeneration() {
-		g.set("is being given volume " + string(x.ID))
+		g.set("is attaching volume " + string(x.ID))
 		g.st.Volumes[x.ID] = x.GuestGeneration()
 		if err := g.save(); err != nil {
 			return err
@@ -145,10 +145,10 @@ func (g *guest) giveVolume(ctx context.Context, x fsm.Volume, has devices) error
 		if err := g.plug(ctx, x, &has); err != nil {
 			return fmt.Errorf("volume %s: %w", x.ID, err)
 		}
-		g.log.Info("volume plugged in", "volume", x.ID)
+		g.log.Info("volume attached", "volume", x.ID)
 	}
 	if err := g.limitVolume(ctx, x); err != nil {
-		return fmt.Errorf("performance of volume %s: %w", x.ID, err)
+		return fmt.Errorf("I/O limits of volume %s: %w", x.ID, err)
 	}
 	if x.Grows() {
 		if err := g.growVolume(ctx, x); err != nil {
@@ -210,7 +210,7 @@ func (g *guest) takeVolume(ctx context.Context, id fsm.VolumeID, has devices, fo
 	g.set("") // not busy: the guest may take any time, and the next daemon continues
 	u, now := g.unplugs[id], g.a.cfg.Clock()
 	if u == nil {
-		g.log.Info("the guest is asked to let go of a volume", "volume", id)
+		g.log.Info("volume detach requested", "volume", id)
 		u = &unplug{first: now}
 		if g.unplugs == nil {
 			g.unplugs = map[fsm.VolumeID]*unplug{}
@@ -218,7 +218,7 @@ func (g *guest) takeVolume(ctx context.Context, id fsm.VolumeID, has devices, fo
 		g.unplugs[id] = u
 	}
 	if force && now.Sub(u.first) >= forceAfter {
-		g.log.Warn("the guest did not let go of a volume in time: cut off", "volume", id)
+		g.log.Warn("the guest did not release the volume in time; forcing detach", "volume", id)
 		yank := map[string]any{"instances": []any{map[string]any{"type": "block-node", "node-name": name}}}
 		if err := g.execute(ctx, "yank", yank, nil); err != nil {
 			return 0, err
@@ -260,17 +260,17 @@ func (g *guest) dropLeftOver(ctx context.Context, device string) {
 		}
 	}
 	if err := g.dropNode(ctx, device); err != nil {
-		g.log.Warn("what a cut off volume has left in QEMU", "device", device, "err", err)
+		g.log.Warn("cannot remove a force-detached volume from QEMU", "device", device, "err", err)
 	}
 }
 
 // detach closes a volume to which QEMU has no connection, and removes it from the state.
 func (g *guest) detach(ctx context.Context, id fsm.VolumeID) error {
-	g.set("waits for volume " + string(id) + " to be closed")
+	g.set("is waiting for volume " + string(id) + " to be closed")
 	if err := g.a.cfg.Volumes.Detach(ctx, id, g.st.Volumes[id]); err != nil {
 		return err
 	}
-	g.log.Info("volume unplugged", "volume", id)
+	g.log.Info("volume detached", "volume", id)
 	delete(g.st.Volumes, id)
 	delete(g.st.Names, id)
 	delete(g.unplugs, id)

@@ -60,7 +60,7 @@ func (g inTime) answer(err error) error {
 	}
 	if errors.Is(err, fsm.ErrNewer) {
 		return errors.Join(protocol.Errorf(g.late.Status, g.late.Code,
-			"The request needs all nodes of the cluster to have the same version, and an upgrade is under way. Nothing was changed. Try again later."), err)
+			"The request requires all nodes to run the same version, but an upgrade is in progress. Nothing was changed. Try again later."), err)
 	}
 	return errors.Join(g.late, err)
 }

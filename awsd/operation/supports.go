@@ -22,9 +22,9 @@ func (always Constants) Supports(codes *protocol.Parameters, in any, members ...
 			continue
 		}
 		if path, is := always.wish(v, i); path != "" && is != "" {
-			return codes.NotSupported("%s is always %s here.", path, is)
+			return codes.NotSupported("%s is always %s in Hive.", path, is)
 		} else if path != "" {
-			return codes.NotSupported("The parameter %s is not supported: leave it out.", path)
+			return codes.NotSupported("The parameter %s is not supported. Omit it.", path)
 		}
 	}
 	return nil

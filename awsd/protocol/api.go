@@ -122,7 +122,7 @@ func (a *API) prepare(op *Operation) error {
 			return
 		}
 		if op.types.In == nil {
-			op.err = fmt.Errorf("protocol: nobody answers %s, so the table has no types of it", op.Name)
+			op.err = fmt.Errorf("protocol: %s is not implemented, so the table has no types for it", op.Name)
 			return
 		}
 		a.mu.Lock()

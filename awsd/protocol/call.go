@@ -17,7 +17,7 @@ func (a *API) Callable(op *Operation) error {
 	}
 	streams := func(f field) bool { return !f.ignore && f.codec.kind == kindStream }
 	if op.events || slices.ContainsFunc(op.in.fields, streams) || slices.ContainsFunc(op.out.fields, streams) {
-		return a.dialect.malformed(op.Name + " carries a stream, and needs a request of its own")
+		return a.dialect.malformed(op.Name + " is a streaming operation and requires a separate request")
 	}
 	return nil
 }

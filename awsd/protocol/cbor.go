@@ -70,7 +70,7 @@ func jsonLike(value any) (any, error) {
 	case time.Time:
 		return json.Number(strconv.FormatFloat(float64(value.UnixMilli())/1e3, 'f', -1, 64)), nil
 	}
-	return nil, errors.New("it has a value of a type that no member has")
+	return nil, errors.New("it contains a value of an unsupported type")
 }
 
 // Major types of CBOR. https://www.rfc-editor.org/rfc/rfc8949#section-3.1

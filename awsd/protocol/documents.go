@@ -100,7 +100,7 @@ func (a *API) Inflate(r *http.Request, body []byte) ([]byte, error) {
 	}
 	z, err := gzip.NewReader(strings.NewReader(string(body)))
 	if err != nil {
-		return nil, a.dialect.malformed("its body is not compressed with gzip, as its header Content-Encoding says")
+		return nil, a.dialect.malformed("its Content-Encoding is gzip, but its body is not gzip-compressed")
 	}
 	out, err := io.ReadAll(io.LimitReader(z, maxInflated+1))
 	if err != nil {

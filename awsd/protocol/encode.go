@@ -59,7 +59,7 @@ func (a *API) outputOf(op *Operation, output any) (reflect.Value, error) {
 	}
 	v := reflect.ValueOf(output)
 	if v.Kind() != reflect.Pointer || v.IsNil() || v.Type().Elem() != op.out.typ {
-		return reflect.Value{}, fmt.Errorf("protocol: %s answered with a %T, want a *%v", op.Name, output, op.out.typ)
+		return reflect.Value{}, fmt.Errorf("protocol: %s returned a %T, want a *%v", op.Name, output, op.out.typ)
 	}
 	return v.Elem(), nil
 }
@@ -126,7 +126,7 @@ func (a *API) encodeQuery(x *xmlWriter, op *Operation, requestID string, v refle
 
 func (a *API) encodeREST(w http.ResponseWriter, op *Operation, v reflect.Value) error {
 	if op.events {
-		return Errorf(http.StatusNotImplemented, "NotImplemented", "%s answers with an event stream, which is not supported", op.Name)
+		return Errorf(http.StatusNotImplemented, "NotImplemented", "%s returns an event stream, which is not supported", op.Name)
 	}
 	payload, bodied := a.writeHeaders(w.Header(), op, v)
 	status := op.status

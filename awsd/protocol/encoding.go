@@ -22,7 +22,7 @@ func Encoding(text string) string {
 	case begins("\xff\xfe", "\xfe\xff", "\u00ff\u00fe", "\u00fe\u00ff"), strings.IndexByte(text[:min(len(text), 2)], 0) >= 0:
 		return "UTF-16"
 	case !utf8.ValidString(text):
-		return "another encoding than UTF-8"
+		return "an encoding other than UTF-8"
 	}
 	return ""
 }

@@ -12,7 +12,7 @@ func TestTheEncodingOfADocumentIsNamed(t *testing.T) {
 		"\xfe\xff\x00{\x00}":        "UTF-16",
 		"{\x00}\x00":                "UTF-16",
 		"\x00{\x00}":                "UTF-16",
-		"{\"Sid\":\"gr\xf6\xdfe\"}": "another encoding than UTF-8", // Windows-1252
+		"{\"Sid\":\"gr\xf6\xdfe\"}": "an encoding other than UTF-8", // Windows-1252
 	} {
 		if got := Encoding(text); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)

@@ -59,7 +59,7 @@ func parseJSON(doc []byte) (value any, err error) {
 		return nil, fmt.Errorf("it is not JSON: %w", err)
 	}
 	if dec.More() {
-		return nil, errors.New("something follows the JSON document")
+		return nil, errors.New("unexpected data after the JSON document")
 	}
 	return value, nil
 }
@@ -92,7 +92,7 @@ func (j jsonReader) value(c *codec, format timeFormat, name string, value any, v
 		}
 		return j.union(c, name, object, v)
 	case kindStream:
-		return j.dialect.malformed(name + " cannot stand in a JSON document")
+		return j.dialect.malformed(name + " is not allowed in a JSON document")
 	}
 	text, ok := scalarText(c, value)
 	if ok && j.lenient && setForeign(c, text, v) {
@@ -156,7 +156,7 @@ func (j jsonReader) union(c *codec, name string, object map[string]any, v reflec
 			continue
 		}
 		if !v.IsNil() {
-			return j.dialect.malformed(name + " takes exactly one of its members")
+			return j.dialect.malformed(name + " must have exactly one member")
 		}
 		variant := reflect.New(c.variants[i])
 		if err := j.value(f.codec, f.time, j.nameOf(f), value, variant.Elem().Field(f.index)); err != nil {
@@ -165,7 +165,7 @@ func (j jsonReader) union(c *codec, name string, object map[string]any, v reflec
 		v.Set(variant)
 	}
 	if v.IsNil() {
-		return j.dialect.malformed(name + " takes exactly one of its members")
+		return j.dialect.malformed(name + " must have exactly one member")
 	}
 	return nil
 }
@@ -328,7 +328,7 @@ func sendJSONError(w http.ResponseWriter, protocol string, status int, e *Error)
 type jsonDialect struct{}
 
 func (jsonDialect) missingAction() *Error {
-	return Errorf(http.StatusNotFound, "UnknownOperationException", "There is no operation at this method and path.")
+	return Errorf(http.StatusNotFound, "UnknownOperationException", "No operation matches this method and path.")
 }
 
 func (d jsonDialect) unknownAction(string, string, string) *Error { return d.missingAction() }

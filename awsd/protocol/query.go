@@ -133,7 +133,7 @@ func (q *queryReader) below(g group, depth int) error {
 		return q.dialect.malformed("a parameter's name has more than " + strconv.Itoa(maxDepth) + " parts")
 	}
 	if len(g.params[0].key) < g.at {
-		return q.dialect.malformed("the parameter " + g.name() + " holds others and cannot have a value")
+		return q.dialect.malformed("the parameter " + g.name() + " is a structure or list and cannot have a value")
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (q *queryReader) stray(g group) error {
 	if err := q.dialect.unknown(name); err != nil {
 		return err
 	}
-	return q.dialect.malformed("the parameter " + name + " is below one that holds a plain value")
+	return q.dialect.malformed("the parameter " + name + " is nested under a scalar parameter")
 }
 
 func (q *queryReader) union(c *codec, g group, depth int, v reflect.Value) error {
@@ -229,7 +229,7 @@ func (q *queryReader) union(c *codec, g group, depth int, v reflect.Value) error
 	g2, rest := cut(g.params, g.at)
 	i, ok := c.byQuery[g2.segment]
 	if !ok || len(rest) > 0 {
-		return q.dialect.malformed("the parameter " + g.name() + " takes exactly one of its members")
+		return q.dialect.malformed("the parameter " + g.name() + " must have exactly one member")
 	}
 	variant := reflect.New(c.variants[i])
 	f := &c.fields[i]
@@ -297,7 +297,7 @@ func (q *queryReader) badIndex(g group) error {
 	if err := q.dialect.unknown(name); err != nil {
 		return err
 	}
-	return q.dialect.malformed("the parameter " + name + " is not numbered as a list's element")
+	return q.dialect.malformed("the parameter " + name + " does not have a valid list index")
 }
 
 // mapping reads Map.entry.N.key and Map.entry.N.value.

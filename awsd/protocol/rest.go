@@ -298,5 +298,5 @@ func (d *restReader) readBody() ([]byte, error) {
 }
 
 func tooLong() *Error {
-	return Errorf(http.StatusBadRequest, "MaxMessageLengthExceeded", "Your request was too big: a document has at most %d bytes", maxXMLBytes)
+	return Errorf(http.StatusBadRequest, "MaxMessageLengthExceeded", "Your request was too big: a document must not exceed %d bytes", maxXMLBytes)
 }

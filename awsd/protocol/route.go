@@ -144,7 +144,7 @@ func (rs *routes) refuse(best *route, candidates []route, query []pair, key stri
 		}
 		for _, name := range c.required {
 			if _, ok := lookup(query, name); !ok {
-				return Errorf(http.StatusBadRequest, "InvalidArgument", "With the query parameter %s the request needs %s too", key, name)
+				return Errorf(http.StatusBadRequest, "InvalidArgument", "The query parameter %s also requires %s", key, name)
 			}
 		}
 	}
@@ -289,7 +289,7 @@ func splitPath(r *http.Request) (bucket, key string, err error) {
 		return "", "", invalidURI("the key is not escaped correctly")
 	}
 	if bucket == "" && key != "" {
-		return "", "", invalidURI("a key needs a bucket before it")
+		return "", "", invalidURI("the key must be preceded by a bucket name")
 	}
 	if !utf8.ValidString(bucket) || !utf8.ValidString(key) {
 		return "", "", invalidURI("it is not UTF-8")

@@ -77,7 +77,7 @@ type MemberCode struct{ Member, Code string }
 // InDoubt returns the Words.InDoubt of most services.
 func InDoubt() *Error {
 	return Errorf(http.StatusServiceUnavailable, "ServiceUnavailable",
-		"The request could not be completed: too few of the cluster's nodes answer. A change may still come into force. Try again; an operator sees more with hive status.")
+		"The request could not be completed because too few nodes are available. The change may still take effect. Try again. An operator can run hive status for details.")
 }
 
 // Denial is the wording of the error for a caller without permission.
@@ -122,7 +122,7 @@ func (s *Service) setDefaults(version string) {
 		}
 	}
 	if w.BadPage == nil {
-		w.BadPage = Errorf(http.StatusBadRequest, "ValidationError", "Invalid Marker: use the Marker of the previous answer, with the same parameters.")
+		w.BadPage = Errorf(http.StatusBadRequest, "ValidationError", "Invalid Marker: use the Marker from the previous response, with the same parameters.")
 	}
 	if w.Internal == nil {
 		w.Internal = Errorf(http.StatusInternalServerError, "InternalFailure", "We encountered an internal error. Please try again.")

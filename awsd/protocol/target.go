@@ -55,7 +55,7 @@ func (d targetDialect) invalidCode(path string) string {
 }
 
 func (targetDialect) missingAction() *Error {
-	return Errorf(http.StatusBadRequest, "UnknownOperationException", "The header X-Amz-Target names no operation of this service.")
+	return Errorf(http.StatusBadRequest, "UnknownOperationException", "The X-Amz-Target header does not specify an operation of this service.")
 }
 
 func (d targetDialect) unknownAction(string, string, string) *Error { return d.missingAction() }

@@ -65,7 +65,7 @@ func (x *xmlReader) end() error {
 				continue
 			}
 		}
-		return x.dialect.malformed("something follows the root element")
+		return x.dialect.malformed("unexpected data after the root element")
 	}
 }
 
@@ -139,7 +139,7 @@ func (x *xmlReader) text(start xml.StartElement) (string, error) {
 		case xml.EndElement:
 			return string(text), nil
 		default:
-			return "", x.dialect.malformed("the element " + start.Name.Local + " holds a plain value")
+			return "", x.dialect.malformed("the element " + start.Name.Local + " must contain only text")
 		}
 	}
 }
@@ -183,7 +183,7 @@ func (x *xmlReader) structure(c *codec, start xml.StartElement, depth int, v ref
 			return x.element(f.codec, f.time, child, depth, fv)
 		}
 		if met[i/64]&(1<<(i%64)) != 0 {
-			return x.dialect.malformed("the element " + child.Name.Local + " is given twice")
+			return x.dialect.malformed("the element " + child.Name.Local + " is specified more than once")
 		}
 		met[i/64] |= 1 << (i % 64)
 		return x.value(f.codec, f.time, child, depth+1, fv)
@@ -259,7 +259,7 @@ func (x *xmlReader) union(c *codec, start xml.StartElement, depth int, v reflect
 		return nil
 	})
 	if err == nil && v.IsNil() {
-		return x.dialect.malformed("the element " + start.Name.Local + " must hold one of its members")
+		return x.dialect.malformed("the element " + start.Name.Local + " must contain one of its members")
 	}
 	return err
 }

@@ -125,7 +125,7 @@ func (k *chunked) endChunk() error {
 		return noEOF(err)
 	}
 	if crlf != [2]byte{'\r', '\n'} {
-		return errFraming("a chunk does not end where its size says")
+		return errFraming("a chunk does not match its declared size")
 	}
 	if k.signer != nil {
 		return k.signer.verifyChunk(k.claimed)
@@ -164,7 +164,7 @@ func (k *chunked) readEnd() error {
 	}
 	switch {
 	case len(line) > 0, err == nil:
-		return errFraming("something follows its end")
+		return errFraming("unexpected data after the final chunk")
 	case !errors.Is(err, io.ErrUnexpectedEOF):
 		return err
 	}
@@ -234,7 +234,7 @@ func (k *chunked) line() ([]byte, error) {
 	line, err := k.br.ReadSlice('\n')
 	switch {
 	case errors.Is(err, bufio.ErrBufferFull):
-		return nil, errFraming("a line of its framing is too long")
+		return nil, errFraming("a chunk header or trailer line is too long")
 	case err != nil:
 		return line, noEOF(err)
 	}

@@ -246,7 +246,7 @@ func errInvalid(message string) *protocol.Error {
 }
 
 func errUnsignedChunks() *protocol.Error {
-	return errInvalid("The payload says that its chunks are signed, but the request is not signed with AWS4-HMAC-SHA256.")
+	return errInvalid("The payload declares signed chunks, but the request is not signed with AWS4-HMAC-SHA256.")
 }
 
 func errHeader2(auth string) *protocol.Error {
@@ -264,12 +264,12 @@ func errExpires2(value string) *protocol.Error {
 
 func errUnsigned2(name string) *protocol.Error {
 	return refuse(http.StatusForbidden, "AccessDenied", "Signature Version 2 does not sign the query parameter "+name+
-		", so that a presigned URL must not have it. Please use AWS4-HMAC-SHA256.")
+		", so a presigned URL must not include it. Please use AWS4-HMAC-SHA256.")
 }
 
 func errAmbiguous2(name string) *protocol.Error {
-	return refuse(http.StatusForbidden, "AccessDenied", "Signature Version 2 cannot tell the value of "+name+
-		" from further query parameters. Please use AWS4-HMAC-SHA256.")
+	return refuse(http.StatusForbidden, "AccessDenied", "Signature Version 2 cannot distinguish the value of "+name+
+		" from subsequent query parameters. Please use AWS4-HMAC-SHA256.")
 }
 
 func errQuery() *protocol.Error {
@@ -297,7 +297,8 @@ func errPayloadHash(claimed, computed string) *protocol.Error {
 }
 
 func errNoLength() *protocol.Error {
-	return refuse(http.StatusLengthRequired, "MissingContentLength", "You must provide the Content-Length HTTP header; an aws-chunked payload needs x-amz-decoded-content-length.")
+	return refuse(http.StatusLengthRequired, "MissingContentLength", "You must provide the Content-Length HTTP "+
+		"header; an aws-chunked payload requires x-amz-decoded-content-length.")
 }
 
 func errDecodedLength(value string) *protocol.Error {
@@ -310,7 +311,7 @@ func errIncomplete() *protocol.Error {
 }
 
 func errTooMuch() *protocol.Error {
-	return refuse(http.StatusBadRequest, "IncompleteBody", "The payload has more bytes than x-amz-decoded-content-length says.")
+	return refuse(http.StatusBadRequest, "IncompleteBody", "The payload is longer than x-amz-decoded-content-length.")
 }
 
 func errFraming(what string) *protocol.Error {
@@ -323,7 +324,7 @@ func errSmallChunk() *protocol.Error {
 
 func errChunkSignature() *protocol.Error {
 	return refuse(http.StatusForbidden, "SignatureDoesNotMatch",
-		"The request signature we calculated does not match the signature you provided: that of a chunk or of the trailers. Check your key and signing method.")
+		"The request signature we calculated does not match the signature you provided for a chunk or the trailers. Check your key and signing method.")
 }
 
 func errTrailers() *protocol.Error {
@@ -331,11 +332,11 @@ func errTrailers() *protocol.Error {
 }
 
 func errNoTrailer() *protocol.Error {
-	return errInvalid("x-amz-content-sha256 says that trailing headers follow, but x-amz-trailer does not name one.")
+	return errInvalid("x-amz-content-sha256 declares trailing headers, but x-amz-trailer does not specify any.")
 }
 
 func errStrayTrailer() *protocol.Error {
-	return errInvalid("x-amz-trailer names a trailing header, but x-amz-content-sha256 does not say that one follows.")
+	return errInvalid("x-amz-trailer specifies a trailing header, but x-amz-content-sha256 does not declare one.")
 }
 
 func errTrailerName() *protocol.Error {

@@ -33,7 +33,7 @@ func eventsNode(t *testing.T) (dir string, asked chan string) {
 		asked <- r.URL.Query().Encode()
 		if r.URL.Query().Get("filter") == "{" {
 			w.WriteHeader(http.StatusBadRequest)
-			io.WriteString(w, `{"error":"not an event pattern: unexpected EOF"}`)
+			io.WriteString(w, `{"error":"invalid event pattern: unexpected EOF"}`)
 			return
 		}
 		io.WriteString(w, `{"version":"0","id":"i1","detail-type":"Object Created","source":"aws.s3","account":"111111111111","time":"2026-01-02T03:04:05Z",`+
@@ -97,7 +97,7 @@ func TestEventsTailPassesItsFlagsOnAndPrintsJSONLines(t *testing.T) {
 func TestEventsTailTellsWhyAFilterIsRefused(t *testing.T) {
 	dir, _ := eventsNode(t)
 	code, _, errs := hive(t, "events", "tail", "--hive-dir", dir, "--filter", "{")
-	if code != exitFailure || !strings.Contains(errs, "not an event pattern") {
+	if code != exitFailure || !strings.Contains(errs, "invalid event pattern") {
 		t.Errorf("%d %s", code, errs)
 	}
 }

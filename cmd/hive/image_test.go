@@ -350,7 +350,7 @@ func TestAnImportIsRefusedBeforeAnythingIsSent(t *testing.T) {
 		"tpm with bios":       {2, "require boot mode uefi", []string{file, "--name", "n", "--tpm", "--boot-mode", "legacy-bios"}},
 		"two targets":         {2, "mutually exclusive", []string{file, "--name", "n", "--hive-dir", dir, "--endpoint-url", "http://x"}},
 		"no daemon":           {1, "cannot connect to the daemon", []string{file, "--name", "n", "--hive-dir", t.TempDir()}},
-		"keys are missing":    {1, "names no AWS keys", []string{file, "--name", "n", "--endpoint-url", "http://127.0.0.1:1"}},
+		"keys are missing":    {1, "no AWS credentials found", []string{file, "--name", "n", "--endpoint-url", "http://127.0.0.1:1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, stdout, stderr := hiveCall(t, append([]string{"image", "import"}, c.args...)...)

@@ -193,16 +193,16 @@ func (c *conn) finish(err error, log *slog.Logger) {
 	case err == nil, errors.Is(err, os.ErrDeadlineExceeded):
 		log.Info("nbd: client disconnected")
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, net.ErrClosed):
-		log.Info("nbd: client gone")
+		log.Info("nbd: connection lost")
 	default:
-		log.Info("nbd: client gone", "error", err)
+		log.Info("nbd: connection lost", "error", err)
 	}
 }
 
 // tell logs the first error of the device on this connection. A failing device would cause many more.
 func (c *conn) tell(r request, err error) {
 	if c.ctx.Err() == nil && c.failed.CompareAndSwap(false, true) {
-		c.srv.cfg.Log.Error("nbd: a request failed; further ones of this client are not logged", "export", c.export.Name,
+		c.srv.cfg.Log.Error("nbd: request failed; further failures for this client will not be logged", "export", c.export.Name,
 			"command", r.Type, "offset", r.Offset, "length", r.Length, "error", err)
 	}
 }

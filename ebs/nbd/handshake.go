@@ -17,7 +17,7 @@ import (
 const maxOption = 16 << 10
 
 // errNoExport ends a handshake regularly but without an export.
-var errNoExport = errors.New("nbd: the client chose no export")
+var errNoExport = errors.New("nbd: the client did not select an export")
 
 // option is a request of the client during the handshake.
 type option struct {
@@ -90,11 +90,11 @@ func (h *haggling) next() (option, error) {
 			return option{}, err
 		}
 		if be.Uint64(raw[:]) != protocol.NEGOTIATION_MAGIC_OPTION {
-			return option{}, errors.New("nbd: no option where one must be")
+			return option{}, errors.New("nbd: invalid option magic")
 		}
 		o, n := option{id: be.Uint32(raw[8:])}, be.Uint32(raw[12:])
 		if !h.fixed && o.id != optExportName {
-			return option{}, errors.New("nbd: an option that a client without fixed newstyle may not send")
+			return option{}, errors.New("nbd: option requires fixed newstyle negotiation")
 		}
 		if n <= maxOption {
 			o.data = make([]byte, n)
@@ -135,7 +135,7 @@ func (h *haggling) answer(o option) (chosen bool, err error) {
 	case optListMetaContext, optSetMetaContext:
 		return false, h.metaContext(o)
 	case optStartTLS:
-		return false, h.reply(o, repErrPolicy, []byte("this server speaks no TLS"))
+		return false, h.reply(o, repErrPolicy, []byte("TLS is not supported"))
 	}
 	return false, h.reply(o, protocol.NEGOTIATION_TYPE_REPLY_ERR_UNSUPPORTED, []byte("unknown option"))
 }
@@ -222,7 +222,7 @@ func (h *haggling) flags() uint16 {
 func (h *haggling) info(o option) (chosen bool, err error) {
 	name, rest, ok := cutString(o.data)
 	if !ok || len(rest) < 2 || len(rest) != 2+2*int(be.Uint16(rest)) {
-		return false, h.invalid(o, "its lengths do not fit")
+		return false, h.invalid(o, "inconsistent option lengths")
 	}
 	was, had := h.export, h.allocation
 	if !h.choose(name) {
@@ -291,11 +291,11 @@ func (h *haggling) metaContext(o option) error {
 		h.allocation = false
 	}
 	if !h.structured {
-		return h.invalid(o, "structured replies come first")
+		return h.invalid(o, "structured replies must be negotiated first")
 	}
 	name, queries, ok := parseQueries(o.data)
 	if !ok {
-		return h.invalid(o, "its lengths do not fit")
+		return h.invalid(o, "inconsistent option lengths")
 	}
 	if _, ok := h.srv.export(name); !ok {
 		return h.unknown(o)

@@ -23,8 +23,8 @@ const (
 )
 
 var (
-	errMagic  = errors.New("nbd: no request where one must be")
-	errAbsurd = errors.New("nbd: a write of an absurd length")
+	errMagic  = errors.New("nbd: invalid request magic")
+	errAbsurd = errors.New("nbd: write request is too large")
 )
 
 // refusal is the error in a request.
@@ -101,16 +101,16 @@ func (c *conn) check(r request) *refusal {
 	case !known:
 		return refuse(syscall.EINVAL, "unknown command %d", r.Type)
 	case r.CommandFlags&^flags != 0:
-		return refuse(syscall.EINVAL, "flags %#x are not for command %d", r.CommandFlags&^flags, r.Type)
+		return refuse(syscall.EINVAL, "flags %#x are not valid for command %d", r.CommandFlags&^flags, r.Type)
 	case r.Type == cmdFlush:
 		if r.Offset != 0 || r.Length != 0 {
-			return refuse(syscall.EINVAL, "a flush has neither offset nor length")
+			return refuse(syscall.EINVAL, "a flush must have zero offset and length")
 		}
 		return nil
 	case c.export.ReadOnly && writes(r.Type):
 		return refuse(syscall.EPERM, "the export is read-only")
 	case r.Type == cmdBlockStatus && !c.allocation:
-		return refuse(syscall.EINVAL, "no metadata context was chosen")
+		return refuse(syscall.EINVAL, "no metadata context was selected")
 	}
 	return c.checkRange(r)
 }
@@ -120,17 +120,17 @@ func (c *conn) checkRange(r request) *refusal {
 	carries := r.Type == protocol.TRANSMISSION_TYPE_REQUEST_READ || r.Type == protocol.TRANSMISSION_TYPE_REQUEST_WRITE
 	switch {
 	case r.Length == 0:
-		return refuse(syscall.EINVAL, "a length of zero")
+		return refuse(syscall.EINVAL, "length must not be zero")
 	case carries && r.Length > c.export.MaxPayload:
-		return refuse(syscall.EINVAL, "%d bytes are more than %d, the most for one request", r.Length, c.export.MaxPayload)
+		return refuse(syscall.EINVAL, "request of %d bytes exceeds the maximum of %d", r.Length, c.export.MaxPayload)
 	case r.Offset > size || uint64(r.Length) > size-r.Offset:
 		code := syscall.EINVAL
 		if r.Type == protocol.TRANSMISSION_TYPE_REQUEST_WRITE || r.Type == cmdWriteZeroes {
 			code = syscall.ENOSPC
 		}
-		return refuse(code, "%d bytes from %d reach beyond the end at %d", r.Length, r.Offset, size)
+		return refuse(code, "%d bytes at offset %d exceed the export size of %d", r.Length, r.Offset, size)
 	case (r.Offset|uint64(r.Length))&mask != 0:
-		return refuse(syscall.EINVAL, "offset %d or length %d is no multiple of %d", r.Offset, r.Length, c.export.MinBlock)
+		return refuse(syscall.EINVAL, "offset %d or length %d is not a multiple of %d", r.Offset, r.Length, c.export.MinBlock)
 	}
 	return nil
 }

@@ -238,7 +238,7 @@ func (r *replica) beginSync(s *session) (syncWork, error) {
 		return syncWork{}, err
 	}
 	if err := r.writeAhead(); err != nil {
-		return syncWork{}, r.fail(fmt.Errorf("write ahead of the records: %w", err))
+		return syncWork{}, r.fail(fmt.Errorf("preallocate log space: %w", err))
 	}
 	return r.unsynced(), nil
 }

@@ -40,7 +40,7 @@ func (l *Log) begin(ctx context.Context, o *opening, replay func(Record) error) 
 		k.votes = k.member
 	}
 	l.mu.Unlock()
-	l.cfg.Log.Info("opened a volume's log", "volume", l.cfg.Volume, "generation", l.cfg.Generation, "from", l.cfg.From, "seq", l.opened)
+	l.cfg.Log.Info("volume log opened", "volume", l.cfg.Volume, "generation", l.cfg.Generation, "from", l.cfg.From, "seq", l.opened)
 	return l.replay(ctx, replay)
 }
 

@@ -132,10 +132,10 @@ func (r *replica) truncate(s *session, keep uint64) error {
 		return err
 	}
 	if keep+1 < r.base {
-		return fmt.Errorf("%w: cut after record %d of a log that begins at %d", errWire, keep, r.base)
+		return fmt.Errorf("%w: truncate after record %d of a log that begins at %d", errWire, keep, r.base)
 	}
 	if err := r.truncateTo(keep); err != nil {
-		return r.fail(fmt.Errorf("cut after record %d: %w", keep, err))
+		return r.fail(fmt.Errorf("truncate after record %d: %w", keep, err))
 	}
 	return nil
 }
@@ -332,7 +332,7 @@ func (r *replica) cut(s *session, before uint64) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.fail(fmt.Errorf("cut records before %d: %w", before, err))
+	return r.fail(fmt.Errorf("truncate records before %d: %w", before, err))
 }
 
 // cutTo moves the beginning of the log and returns the segments that are no longer needed.

@@ -17,7 +17,7 @@ type client struct {
 }
 
 // errCopy means that the copy answered with an error.
-var errCopy = errors.New("the copy answered an error")
+var errCopy = errors.New("the log replica returned an error")
 
 // connect connects to the copy of volume on a node.
 func connect(ctx context.Context, dial func(context.Context, fsm.NodeID) (net.Conn, error), node fsm.NodeID, volume fsm.VolumeID) (*client, error) {
@@ -25,11 +25,11 @@ func connect(ctx context.Context, dial func(context.Context, fsm.NodeID) (net.Co
 	defer cancel()
 	conn, err := dial(ctx, node)
 	if err != nil {
-		return nil, fmt.Errorf("reach the log copy on %s: %w", node, err)
+		return nil, fmt.Errorf("connect to the log replica on %s: %w", node, err)
 	}
 	c := &client{node, &wire{conn: conn}}
 	if err := c.wire.send(text(fHello, helloText+string(volume))); err != nil {
-		return nil, errors.Join(fmt.Errorf("reach the log copy on %s: %w", node, err), conn.Close())
+		return nil, errors.Join(fmt.Errorf("connect to the log replica on %s: %w", node, err), conn.Close())
 	}
 	return c, nil
 }
@@ -42,7 +42,7 @@ func (c *client) guard(ctx context.Context) (release func() bool) {
 // ask sends a frame and waits for a response of one of the wanted types.
 func (c *client) ask(frame []byte, want ...frameType) (frameType, []byte, error) {
 	if err := c.wire.send(frame); err != nil {
-		return 0, nil, fmt.Errorf("log copy on %s: %w", c.node, err)
+		return 0, nil, fmt.Errorf("log replica on %s: %w", c.node, err)
 	}
 	return c.expect(want...)
 }
@@ -51,7 +51,7 @@ func (c *client) expect(want ...frameType) (frameType, []byte, error) {
 	t, payload, err := c.wire.receive()
 	switch {
 	case err != nil:
-		return 0, nil, fmt.Errorf("log copy on %s: %w", c.node, err)
+		return 0, nil, fmt.Errorf("log replica on %s: %w", c.node, err)
 	case t == fFailure:
 		return 0, nil, fmt.Errorf("%w: node %s: %s", errCopy, c.node, payload)
 	case !slices.Contains(want, t):
@@ -91,7 +91,7 @@ func (c *client) reset(base uint64) error {
 // that the copy does not have whole. next is the first record that it did not pass.
 func (c *client) fetch(first, last uint64, take func([]byte) error) (next uint64, err error) {
 	if err := c.wire.send(words(fFetch, first, last)); err != nil {
-		return first, fmt.Errorf("log copy on %s: %w", c.node, err)
+		return first, fmt.Errorf("log replica on %s: %w", c.node, err)
 	}
 	for next = first; next <= last; {
 		_, payload, err := c.expect(fFetched)
@@ -106,7 +106,8 @@ func (c *client) fetch(first, last uint64, take func([]byte) error) (next uint64
 			return next, err
 		}
 		if headers[0].seq != next || next+uint64(len(headers)) > last+1 {
-			return next, fmt.Errorf("%w: node %s gave record %d for %d", errWire, c.node, headers[0].seq, next)
+			return next, fmt.Errorf("%w: node %s returned record %d instead of %d",
+				errWire, c.node, headers[0].seq, next)
 		}
 		if err := take(payload[8:]); err != nil {
 			return next, err

@@ -53,7 +53,7 @@ func (d *disk) fits(n int64, data bool) error {
 	if d.free -= n; d.free-keep < asksAlways || now.Sub(d.asked) > asksEvery {
 		space, err := d.Space(d.dir)
 		if err != nil {
-			return fmt.Errorf("room for logs: %w", err)
+			return fmt.Errorf("check free space for logs: %w", err)
 		}
 		reserve := d.reserve(space)
 		d.free, d.small, d.asked = space.Free-reserve-n, reserve/smallShare, now
@@ -62,7 +62,7 @@ func (d *disk) fits(n int64, data bool) error {
 		keep += d.small
 	}
 	if d.free < keep {
-		return fmt.Errorf("the rest of the disk is not for guests' writes: %w", vfs.ErrNoSpace)
+		return fmt.Errorf("the remaining disk space is reserved: %w", vfs.ErrNoSpace)
 	}
 	return nil
 }

@@ -251,7 +251,7 @@ func (r *report) sane() error {
 		ok = ok && h.first <= h.last && h.last < r.next && (i == 0 || h.first > r.holes[i-1].last)
 	}
 	if !ok {
-		return fmt.Errorf("%w: a report that contradicts itself", errWire)
+		return fmt.Errorf("%w: inconsistent report", errWire)
 	}
 	return nil
 }

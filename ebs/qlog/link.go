@@ -72,7 +72,7 @@ func (k *link) run(ctx context.Context, c *client, rep report) {
 			return
 		}
 		if !said && ctx.Err() == nil {
-			log.Warn("a log copy cannot be reached, or refuses", "err", err)
+			log.Warn("log replica is unreachable or rejected the request", "err", err)
 			said = true
 		}
 		pause(ctx, wait)
@@ -182,7 +182,7 @@ func (k *link) reconcile(ctx context.Context, c *client, rep report) (uint64, er
 		if err := k.fill(ctx, c, first, last); err != nil {
 			return 0, err
 		}
-		k.l.cfg.Log.Info("damaged records of a log copy are mended", "volume", k.l.cfg.Volume, "node", k.node, "first", first, "last", last)
+		k.l.cfg.Log.Info("repaired corrupt records in a log replica", "volume", k.l.cfg.Volume, "node", k.node, "first", first, "last", last)
 	}
 	return keep + 1, nil
 }

@@ -296,7 +296,7 @@ func (l *Log) lose(err error) {
 	}
 	l.err = err
 	if !errors.Is(err, ErrClosed) {
-		l.cfg.Log.Warn("a volume's log is lost to this node", "volume", l.cfg.Volume, "generation", l.cfg.Generation, "err", err)
+		l.cfg.Log.Warn("this node lost ownership of a volume log", "volume", l.cfg.Volume, "generation", l.cfg.Generation, "err", err)
 	}
 	close(l.lost)
 	l.cancel()

@@ -27,7 +27,7 @@ func (l *Log) mend(ctx context.Context, seq uint64) error {
 		node := k.node
 		err := l.mendFrom(ctx, node, seq, want)
 		if err == nil {
-			l.cfg.Log.Info("a damaged record is mended", "volume", l.cfg.Volume, "seq", seq, "from", node)
+			l.cfg.Log.Info("repaired a corrupt record", "volume", l.cfg.Volume, "seq", seq, "from", node)
 			return nil
 		}
 		failed = append(failed, err)
@@ -46,7 +46,7 @@ func (l *Log) mendFrom(ctx context.Context, node fsm.NodeID, seq uint64, want te
 	next, err := c.fetch(seq, seq, func(b []byte) error {
 		h, err := parse(b, 0, 0)
 		if err != nil || h.term != want {
-			return fmt.Errorf("%w: node %s has another record %d", errWire, node, seq)
+			return fmt.Errorf("%w: node %s has a different record %d", errWire, node, seq)
 		}
 		return l.r.fill(l.s, b)
 	})

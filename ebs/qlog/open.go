@@ -17,13 +17,13 @@ import (
 const grace = 250 * time.Millisecond
 
 // errMore means that the copies which have answered are not enough to determine the log.
-var errMore = errors.New("more copies are needed")
+var errMore = errors.New("more log replicas are needed")
 
 // errTorn means that the chosen log was cut before a record that cannot have been synced.
-var errTorn = errors.New("the log has a torn end")
+var errTorn = errors.New("the log ends in a torn write")
 
 // errRaced means that another opening of the same generation reached a copy first.
-var errRaced = errors.New("another opening of the same generation")
+var errRaced = errors.New("the log was opened again at the same generation")
 
 // Open makes this node the owner of the log. It installs the generation at a majority of the copies and chooses the
 // newest log among them. It repairs and completes that log from the other copies and brings a majority of copies to it.
@@ -120,7 +120,7 @@ func (o *opening) hangUp() {
 	if o.log != nil {
 		o.log.cancel()
 		if err := o.r.release(o.s); err != nil {
-			o.cfg.Log.Warn("giving up an opening of a volume's log", "volume", o.cfg.Volume, "err", err)
+			o.cfg.Log.Warn("aborting an attempt to open a volume log", "volume", o.cfg.Volume, "err", err)
 		}
 	}
 	for _, a := range o.copies {
@@ -141,7 +141,7 @@ func (o *opening) installHere(ctx context.Context) error {
 	}
 	var b [4]byte
 	if _, err := io.ReadFull(o.cfg.Rand, b[:]); err != nil {
-		return fmt.Errorf("draw an incarnation: %w", err)
+		return fmt.Errorf("generate an incarnation: %w", err)
 	}
 	o.inc = (o.inc>>32+1)<<32 | uint64(binary.LittleEndian.Uint32(b[:]))
 	l := &Log{cfg: o.cfg, r: o.r, lost: make(chan struct{}), changed: make(chan struct{})}
@@ -281,7 +281,7 @@ func (o *opening) quorum() error {
 		if a.rep.member {
 			members++
 		} else {
-			empty = append(empty, fmt.Sprintf("%s (remembers nothing)", a.node))
+			empty = append(empty, fmt.Sprintf("%s (no saved state)", a.node))
 		}
 	}
 	all := len(o.copies) == len(o.cfg.Replicas)
@@ -289,7 +289,8 @@ func (o *opening) quorum() error {
 	if members >= need || o.prov && len(o.copies) >= need {
 		return nil
 	}
-	return fmt.Errorf("%w: volume %s: %d of %d count; not: %s", ErrNoQuorum, o.cfg.Volume, members, len(o.cfg.Replicas),
+	return fmt.Errorf("%w: volume %s: %d of %d usable; unusable: %s",
+		ErrNoQuorum, o.cfg.Volume, members, len(o.cfg.Replicas),
 		strings.Join(append(o.missing, empty...), ", "))
 }
 
@@ -344,7 +345,7 @@ func (o *opening) tellHere() {
 // bring makes this node's copy equal to the chosen log, and whole.
 func (o *opening) bring(ctx context.Context, best *answer) error {
 	if best.rep.base > o.cfg.From {
-		return fmt.Errorf("%w: volume %s, node %s: records from %d on are wanted, the log begins at %d", ErrCorrupt,
+		return fmt.Errorf("%w: volume %s, node %s: record %d is required, but the log starts at %d", ErrCorrupt,
 			o.cfg.Volume, best.node, o.cfg.From, best.rep.base)
 	}
 	if best.rep.next < o.cfg.From { // the checkpoint contains everything that it has, and more
@@ -481,13 +482,14 @@ func (o *opening) giveUp(best *answer, seq uint64) error {
 	if best.rep.mark >= seq && could >= majority(len(o.cfg.Replicas)) {
 		return o.corrupt(best, seq)
 	}
-	o.cfg.Log.Info("a torn end of a volume's log is cut", "volume", o.cfg.Volume, "node", best.node, "seq", seq)
+	o.cfg.Log.Info("truncating a torn write at the end of a volume log",
+		"volume", o.cfg.Volume, "node", best.node, "seq", seq)
 	best.rep.truncate(seq - 1)
 	return errTorn
 }
 
 func (o *opening) corrupt(best *answer, seq uint64) error {
-	err := fmt.Errorf("%w: volume %s, node %s, record %d is whole nowhere; not asked: %s", ErrCorrupt, o.cfg.Volume, best.node, seq,
+	err := fmt.Errorf("%w: volume %s, node %s: found no intact copy of record %d; not queried: %s", ErrCorrupt, o.cfg.Volume, best.node, seq,
 		strings.Join(o.missing, ", "))
 	if len(o.copies) < len(o.cfg.Replicas) {
 		err = errors.Join(errMore, err)

@@ -52,21 +52,21 @@ type Position struct {
 // These are the errors that a caller can act on.
 var (
 	// ErrFenced means that a newer owner has taken over. This owner can never append or sync again.
-	ErrFenced = errors.New("a newer owner of the volume's log is installed")
+	ErrFenced = errors.New("the volume's log has a newer owner")
 	// ErrNoQuorum means that no majority of the log's copies answered. The error names those that did not.
-	ErrNoQuorum = errors.New("no majority of the volume's log copies answered")
+	ErrNoQuorum = errors.New("the volume's log has no quorum")
 	// ErrCorrupt means that a record which may have been synced is damaged or missing on every reachable copy. The
 	// error names volume, node and sequence number.
 	ErrCorrupt = errors.New("the volume's log is corrupt")
 	// ErrCut means that the record was checkpointed and removed.
-	ErrCut = errors.New("the record has been cut from the log")
+	ErrCut = errors.New("the record has been truncated from the log")
 	// ErrClosed means that the Log or the Store has been closed.
 	ErrClosed = errors.New("the log is closed")
 	// ErrFailed means that this node's disk failed to write or sync the log. The content of the copy is unknown until a
 	// restart reads it.
-	ErrFailed = errors.New("this node's copy of the log has failed")
+	ErrFailed = errors.New("this node's log replica has failed")
 
-	errHole = errors.New("the record is damaged on this copy")
+	errHole = errors.New("the record is corrupt on this log replica")
 	errWire = errors.New("malformed frame")
 )
 

@@ -186,7 +186,7 @@ func (r *replica) damage(seq uint64) {
 	s.offs[i] = 0
 	at, _ := slices.BinarySearchFunc(r.holes, g, func(a, b gap) int { return cmp.Compare(a.first, b.first) })
 	r.holes = slices.Insert(r.holes, at, g)
-	r.log.Warn("a record of a log copy is damaged", "volume", r.volume, "seq", seq, "segment", s.number)
+	r.log.Warn("corrupt record in a log replica", "volume", r.volume, "seq", seq, "segment", s.number)
 }
 
 // fill replaces damaged records of the log with records from another copy. It skips records that are whole here.
@@ -220,14 +220,14 @@ func (r *replica) fillOne(h *header, rec []byte) error {
 	g := &r.holes[i]
 	s := r.find(h.seq)
 	if s == nil {
-		return fmt.Errorf("%w: no place for record %d", errWire, h.seq)
+		return fmt.Errorf("%w: no location for record %d", errWire, h.seq)
 	}
 	if err := r.revive(s); err != nil {
 		return r.writeError(err)
 	}
 	end := g.at + uint32(h.span())
 	if g.to != 0 && end > g.to {
-		return fmt.Errorf("%w: record %d has %d bytes, its place %d", errWire, h.seq, h.span(), g.to-g.at)
+		return fmt.Errorf("%w: record %d is %d bytes, expected %d", errWire, h.seq, h.span(), g.to-g.at)
 	}
 	h.stamp(rec, s.nonce, g.at)
 	if _, err := s.f.WriteAt(rec, int64(g.at)); err != nil {

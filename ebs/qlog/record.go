@@ -59,7 +59,7 @@ func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 func sum(b []byte) uint32 { return crc32.Checksum(b, castagnoli()) }
 
 // errNoRecord means that bytes are not the header of a record.
-var errNoRecord = errors.New("no record here")
+var errNoRecord = errors.New("no record at this offset")
 
 // header is the header of a record.
 type header struct {

@@ -95,7 +95,7 @@ func (r *replica) readState() error {
 	}
 	p, m, ok := parseState(b)
 	if !ok {
-		r.log.Warn("the state of a log copy cannot be read: it counts again once it has been filled", "volume", r.volume)
+		r.log.Warn("cannot read log replica state; excluding it from the quorum until it is rebuilt", "volume", r.volume)
 		return nil
 	}
 	f, err := r.fs.Open(name)
@@ -266,7 +266,7 @@ func (r *replica) rewriteUnmarked(s *segment, b []byte, found scanned) error {
 		from = int64(found.records[i].at)
 	}
 	if _, err := s.f.WriteAt(b[from:min(int(found.end), len(b))], from); err != nil {
-		return fmt.Errorf("write the unsynced end of %s again: %w", segmentName(s.number), err)
+		return fmt.Errorf("rewrite the unsynced tail of %s: %w", segmentName(s.number), err)
 	}
 	return nil
 }
@@ -317,7 +317,7 @@ func (r *replica) check(s *session) error {
 func (r *replica) fail(err error) error {
 	if r.failed == nil {
 		r.failed = fmt.Errorf("%w: volume %s: %w", ErrFailed, r.volume, err)
-		r.log.Error("a log copy has failed", "volume", r.volume, "err", err)
+		r.log.Error("a log replica has failed", "volume", r.volume, "err", err)
 	}
 	return r.failed
 }
@@ -350,7 +350,7 @@ func (r *replica) find(seq uint64) *segment {
 func (r *replica) nonce() (uint64, error) {
 	var b [8]byte
 	if _, err := io.ReadFull(r.rand, b[:]); err != nil {
-		return 0, fmt.Errorf("draw a nonce: %w", err)
+		return 0, fmt.Errorf("generate a nonce: %w", err)
 	}
 	return binary.LittleEndian.Uint64(b[:]), nil
 }

@@ -112,7 +112,7 @@ func (l *Log) Change(ctx context.Context, nodes []fsm.NodeID, record func(contex
 	l.changing.Lock()
 	defer l.changing.Unlock()
 	if l.undecided() {
-		return fmt.Errorf("%w: the last change of %s is not decided", ErrNoQuorum, l.cfg.Volume)
+		return fmt.Errorf("%w: the last change of %s is not committed", ErrNoQuorum, l.cfg.Volume)
 	}
 	err := l.fill(ctx, nodes)
 	if err == nil {
@@ -127,7 +127,7 @@ func (l *Log) Change(ctx context.Context, nodes []fsm.NodeID, record func(contex
 		return err
 	}
 	l.settleOn(recorded)
-	l.cfg.Log.Info("the nodes that keep a volume's log have changed", "volume", l.cfg.Volume, "wanted", nodes, "recorded", recorded)
+	l.cfg.Log.Info("replica set of a volume log changed", "volume", l.cfg.Volume, "wanted", nodes, "recorded", recorded)
 	return nil
 }
 
@@ -192,7 +192,7 @@ func (l *Log) unfilled(fresh []fsm.NodeID, err error) error {
 	defer l.mu.Unlock()
 	for _, node := range fresh {
 		if v := l.voterOf(node); v.cause != nil {
-			err = errors.Join(err, fmt.Errorf("new log copy on %s: %w", node, v.cause))
+			err = errors.Join(err, fmt.Errorf("new log replica on %s: %w", node, v.cause))
 		}
 	}
 	return err

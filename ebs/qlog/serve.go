@@ -94,9 +94,9 @@ func (v *server) run(ctx context.Context) {
 	defer v.done.Wait()
 	defer v.end()
 	if err := v.serve(ctx); err != nil && ctx.Err() == nil {
-		v.store.cfg.Log.Debug("a connection to a log copy ends", "err", err)
+		v.store.cfg.Log.Debug("log replica connection closed", "err", err)
 		if err := v.wire.send(text(fFailure, err.Error())); err != nil {
-			v.store.cfg.Log.Debug("telling an owner", "err", err)
+			v.store.cfg.Log.Debug("cannot notify the volume owner", "err", err)
 		}
 	}
 	if err := v.wire.conn.Close(); err != nil {
@@ -218,7 +218,7 @@ func (v *server) install(ctx context.Context, payload []byte) error {
 	}(v.sync)
 	rep := v.r.tell()
 	if len(rep.holes) > maxParts || len(rep.runs) > maxParts {
-		return fmt.Errorf("%w: %d damaged places and %d openings on this copy", ErrCorrupt, len(rep.holes), len(rep.runs))
+		return fmt.Errorf("%w: %d corrupt ranges and %d incarnations on this log replica", ErrCorrupt, len(rep.holes), len(rep.runs))
 	}
 	return v.wire.send(rep.frame())
 }

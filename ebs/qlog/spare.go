@@ -79,7 +79,7 @@ func (r *replica) create(name string) (f vfs.File, reused bool, err error) {
 			f, err = r.fs.Open(name)
 			return f, true, err
 		}
-		r.log.Warn("a spare file of a log copy cannot be used", "volume", r.volume, "err", err)
+		r.log.Warn("a spare file of a log replica cannot be used", "volume", r.volume, "err", err)
 	}
 	f, err = r.fs.Create(name)
 	return f, false, err
@@ -125,7 +125,7 @@ func (r *replica) removeOldSpares(names []string) {
 // removeSpare only reports a failure, because the file has nothing that the log needs.
 func (r *replica) removeSpare(name string) {
 	if err := r.fs.Remove(name); err != nil && !vfs.IsNotExist(err) {
-		r.log.Warn("a spare file of a log copy stays until the node starts again", "volume", r.volume, "err", err)
+		r.log.Warn("cannot remove a spare log file; it remains until the node restarts", "volume", r.volume, "err", err)
 	}
 }
 

@@ -213,7 +213,7 @@ func TestASpareThatCannotBeRemovedStopsNoLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustHold(t, records, 7, 1, largeRecord)
-	if sparesOf(t, n) == 0 || !strings.Contains(b.said.String(), "a spare file of a log copy stays") {
+	if sparesOf(t, n) == 0 || !strings.Contains(b.said.String(), "cannot remove a spare log file") {
 		t.Errorf("%d spares are left, and the log says: %s", sparesOf(t, n), b.said.String())
 	}
 	b.close(l)

@@ -108,7 +108,8 @@ func (s *Store) replica(v fsm.VolumeID) (*replica, error) {
 		return nil, err
 	}
 	if len(r.holes) > 0 {
-		s.cfg.Log.Warn("a log copy has damaged records", "volume", v, "first", r.holes[0].first, "places", len(r.holes))
+		s.cfg.Log.Warn("log replica has corrupt records",
+			"volume", v, "first", r.holes[0].first, "places", len(r.holes))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -167,7 +168,7 @@ func (s *Store) Empty(v fsm.VolumeID, uses uint64) error {
 // Remove removes the copy of a deleted volume. An owner that still uses the copy loses it.
 func (s *Store) Remove(v fsm.VolumeID) error {
 	if !validVolume(v) {
-		return fmt.Errorf("remove the log of %q: no volume's id", v)
+		return fmt.Errorf("remove the log of %q: invalid volume ID", v)
 	}
 	s.scanning.Lock()
 	defer s.scanning.Unlock()
@@ -177,7 +178,7 @@ func (s *Store) Remove(v fsm.VolumeID) error {
 	s.mu.Unlock()
 	if r != nil {
 		if err := r.close(); err != nil {
-			s.cfg.Log.Warn("closing the log of a volume that is gone", "volume", v, "err", err)
+			s.cfg.Log.Warn("closing the log of a deleted volume", "volume", v, "err", err)
 		}
 	}
 	dir := path.Join(s.cfg.Dir, string(v))
@@ -261,7 +262,7 @@ func (s *Store) endServing(l io.Closer) {
 		}
 	}
 	if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-		s.cfg.Log.Debug("closing the listener of volume logs", "err", err)
+		s.cfg.Log.Debug("closing the volume log listener", "err", err)
 	}
 }
 

@@ -86,7 +86,7 @@ func (x *Core) NewID(prefix string) (string, error) {
 func (x *Core) Draw(n int) ([]byte, error) {
 	raw := make([]byte, n)
 	if _, err := io.ReadFull(x.Rand, raw); err != nil {
-		return nil, fmt.Errorf("draw %d random bytes: %w", n, err)
+		return nil, fmt.Errorf("generate %d random bytes: %w", n, err)
 	}
 	return raw, nil
 }

@@ -143,7 +143,7 @@ func KindOf(id string) (Kind, bool) {
 func CheckID(prefix, id string) error {
 	r, ok := kindWith(prefix)
 	if !ok {
-		return fmt.Errorf("ec2 knows no ids that begin with %q", prefix)
+		return fmt.Errorf("ec2: unknown ID prefix %q", prefix)
 	}
 	digits, ok := strings.CutPrefix(id, prefix+"-")
 	if ok && (len(digits) == 8 || len(digits) == 17) && strings.Trim(digits, "0123456789abcdef") == "" {
@@ -228,7 +228,7 @@ func Refusal(err error) error {
 		return TagLimit()
 	case errors.Is(err, fsm.ErrConflict):
 		return protocol.Errorf(http.StatusServiceUnavailable, "Unavailable",
-			"The request was overtaken by others on %s again and again. Try again.", cmp.Or(refused.ID, refused.Name))
+			"The request repeatedly conflicted with other requests on %s. Try again.", cmp.Or(refused.ID, refused.Name))
 	}
-	return fmt.Errorf("EC2 has no words for this refusal: %w", err)
+	return fmt.Errorf("no EC2 error code for: %w", err)
 }

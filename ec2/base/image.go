@@ -43,7 +43,7 @@ func CheckDescription(s *string) error {
 // CheckArchitecture refuses an unknown architecture, or one without the boot mode.
 func CheckArchitecture(image fsm.Image) error {
 	if image.Arch != ArchX86 && image.Arch != ArchARM {
-		return Bad(CodeUnsupported, "The architecture '%s' is not supported: give %s or %s.", image.Arch, ArchX86, ArchARM)
+		return Bad(CodeUnsupported, "The architecture '%s' is not supported: specify %s or %s.", image.Arch, ArchX86, ArchARM)
 	}
 	if image.BootMode == BootBIOS && image.Arch == ArchARM {
 		return Bad(CodeCombination, "The boot mode legacy-bios is not supported for the architecture arm64.")

@@ -58,5 +58,6 @@ func overQuota(err error) *protocol.Error {
 	if !ok || refused.Kind != fsm.KindQuota {
 		return nil
 	}
-	return protocol.Errorf(http.StatusBadRequest, fault.code, "%s Ask the operator of this region for more.", strings.ReplaceAll(fault.words, "LIMIT", strconv.FormatInt(refused.Limit, 10)))
+	return protocol.Errorf(http.StatusBadRequest, fault.code, "%s Contact your operator to request a quota increase.",
+		strings.ReplaceAll(fault.words, "LIMIT", strconv.FormatInt(refused.Limit, 10)))
 }

@@ -259,10 +259,10 @@ func (c *Controller) restartAll(ctx context.Context, from absent) error {
 			err = errors.Join(err, fmt.Errorf("%s: %w", i.ID, e))
 		case to != "":
 			delete(c.stuck, i.ID)
-			c.Log.InfoContext(ctx, "an instance starts on another node, because its own is lost", "instance", i.ID, "from", from.Node, "to", to)
+			c.Log.InfoContext(ctx, "restarting an instance of a lost node on another node", "instance", i.ID, "from", from.Node, "to", to)
 		case why != "" && why != c.stuck[i.ID]:
 			c.stuck[i.ID] = why
-			c.Log.WarnContext(ctx, "an instance of a lost node cannot start on another one now", "instance", i.ID, "node", from.Node, "why", why)
+			c.Log.WarnContext(ctx, "cannot restart an instance of a lost node on another node yet", "instance", i.ID, "node", from.Node, "why", why)
 		}
 	}
 	return err

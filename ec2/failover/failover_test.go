@@ -203,7 +203,7 @@ func TestLostInstancesStartInTheOrderOfTheirPriority(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []string{"does not answer", "has 0 MiB of memory left, and t3.small needs 2048", "is in zone us-test-1b"} {
+	for i, want := range []string{"is not responding", "has 0 MiB of memory free, but t3.small needs 2048", "is in zone us-test-1b"} {
 		if n := fits.Nodes[i]; !strings.HasPrefix(n.No, want) {
 			t.Errorf("%s: %q, want %q", n.Node, n.No, want)
 		}

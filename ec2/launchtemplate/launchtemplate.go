@@ -67,7 +67,7 @@ func Number(x fsm.LaunchTemplate, version string) (int64, error) {
 	}
 	n, err := strconv.ParseInt(version, 10, 64)
 	if err != nil || n < 1 {
-		return 0, base.Invalid("Value (%s) for parameter launchTemplateVersion is invalid. Give a number, %s or %s.", version, Latest, Default)
+		return 0, base.Invalid("Value (%s) for parameter launchTemplateVersion is invalid. Specify a number, %s or %s.", version, Latest, Default)
 	}
 	return n, nil
 }
@@ -142,7 +142,7 @@ func Resolve(v *fsm.View, owner fsm.AccountID, id *string) (image *string, param
 	}
 	found, ok := fsm.ImageBehind(v, owner, name)
 	if !ok {
-		return id, name, base.Invalid("The Systems Manager parameter %s names no image: it must exist and have the type String.", name)
+		return id, name, base.Invalid("The Systems Manager parameter %s does not refer to an image: it must exist and have the type String.", name)
 	}
 	return aws.String(string(found)), name, nil
 }
@@ -152,9 +152,10 @@ func Resolve(v *fsm.View, owner fsm.AccountID, id *string) (image *string, param
 func Launch(in *sdk.RunInstancesInput, data *types.RequestLaunchTemplateData) (*sdk.RunInstancesInput, error) {
 	switch {
 	case data.InstanceRequirements != nil:
-		return nil, base.Bad(base.CodeUnsupported, "The launch template has InstanceRequirements, which RunInstances cannot use: give the template an InstanceType.")
+		return nil, base.Bad(base.CodeUnsupported, "The launch template has InstanceRequirements, "+
+			"which RunInstances cannot use: specify an InstanceType in the template.")
 	case len(data.ElasticGpuSpecifications) > 0: //lint:ignore SA1019 clients can still send them
-		return nil, base.Bad(base.CodeUnsupported, "The launch template has ElasticGpuSpecifications, which are not supported: leave them out.")
+		return nil, base.Bad(base.CodeUnsupported, "The launch template has ElasticGpuSpecifications, which are not supported. Omit them.")
 	}
 	from := &sdk.RunInstancesInput{}
 	if err := convert(data, from); err != nil {

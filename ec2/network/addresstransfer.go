@@ -50,7 +50,7 @@ func (s *Service) EnableAddressTransfer(ctx context.Context, c *principal.Caller
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "Elastic IP address offered", "address", x.Public, "to", to)
+	s.Changed(ctx, c, "Elastic IP address transfer enabled", "address", x.Public, "to", to)
 	return &sdk.EnableAddressTransferOutput{AddressTransfer: transferOut(x, types.AddressTransferStatusPending)}, nil
 }
 
@@ -104,7 +104,7 @@ func (s *Service) AcceptAddressTransfer(ctx context.Context, c *principal.Caller
 		case !ok || !s.pending(x) || x.Transfer.To != to:
 			return errNoAddress(public)
 		case x.Association != "":
-			return base.Bad("InvalidTransfer.AddressAssociated", "The address '%s' is associated. Its owner has to disassociate it first.", public)
+			return base.Bad("InvalidTransfer.AddressAssociated", "The address '%s' is associated. Its owner must disassociate it first.", public)
 		case fsm.UsedOf(d.View(), to, fsm.QuotaAddresses) >= fsm.QuotaOf(d.View(), to, fsm.QuotaAddresses):
 			return base.Bad("AddressLimitExceeded", "The maximum number of addresses has been reached.")
 		}
@@ -119,7 +119,7 @@ func (s *Service) AcceptAddressTransfer(ctx context.Context, c *principal.Caller
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "Elastic IP address taken over", "address", public, "from", x.Transfer.From)
+	s.Changed(ctx, c, "Elastic IP address transfer accepted", "address", public, "from", x.Transfer.From)
 	return &sdk.AcceptAddressTransferOutput{AddressTransfer: transferOut(x, types.AddressTransferStatusAccepted)}, nil
 }
 

@@ -105,15 +105,16 @@ func dhcpOptions(list []types.NewDhcpConfiguration) ([]fsm.DHCPOption, error) {
 		case !ok:
 			return nil, base.Invalid("Value (%s) for parameter key is invalid. Unknown DHCP option", key)
 		case set.Of(key) != nil:
-			return nil, base.Invalid("Value (%s) for parameter key is invalid. The option is there twice", key)
+			return nil, base.Invalid("Value (%s) for parameter key is invalid. The option is specified more than once",
+				key)
 		case len(o.Values) == 0:
 			return nil, base.Missing("value")
 		case len(o.Values) > rule.most:
-			return nil, base.Invalid("Value for parameter value is invalid. The DHCP option %s has at most %d values", key, rule.most)
+			return nil, base.Invalid("Value for parameter value is invalid. The DHCP option %s can have at most %d values", key, rule.most)
 		}
 		for _, v := range o.Values {
 			if !rule.fits(v) {
-				return nil, base.Invalid("Value (%s) for parameter value is invalid. The DHCP option %s cannot have it", v, key)
+				return nil, base.Invalid("Value (%s) for parameter value is invalid. The DHCP option %s does not accept this value", v, key)
 			}
 		}
 		set.Options = append(set.Options, fsm.DHCPOption{Key: key, Values: o.Values})
@@ -216,6 +217,6 @@ func (s *Service) AssociateDhcpOptions(ctx context.Context, c *principal.Caller,
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "VPC has other DHCP options", "vpc", network, "options", id)
+	s.Changed(ctx, c, "VPC DHCP options changed", "vpc", network, "options", id)
 	return &sdk.AssociateDhcpOptionsOutput{}, nil
 }

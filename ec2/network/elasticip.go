@@ -347,7 +347,7 @@ func canBePublic(d *fsm.Draft, x fsm.Address, nic fsm.Interface, private string)
 	}
 	subnet, _ := fsm.Subnets.Get(d.View(), nic.Subnet)
 	if p, _ := fsm.PoolOf(d.View(), public); p.Zone != "" && p.Zone != subnet.Zone {
-		return base.Invalid("Address %s can be used in the zone %s only. The interface %s is in %s.", x.Public, p.Zone, nic.ID, subnet.Zone)
+		return base.Invalid("Address %s can be used only in Availability Zone %s. The interface %s is in %s.", x.Public, p.Zone, nic.ID, subnet.Zone)
 	}
 	return suitsNode(d, x, nic, private)
 }

@@ -38,7 +38,7 @@ func (x endpointService) types() []string {
 func (s *Service) DescribeVpcEndpointServices(ctx context.Context, _ *principal.Caller, in *sdk.DescribeVpcEndpointServicesInput) (*sdk.DescribeVpcEndpointServicesOutput, error) {
 	for _, region := range in.ServiceRegions {
 		if region != s.Region {
-			return nil, base.Invalid("Value (%s) for parameter ServiceRegion is invalid. This region has its own services alone.", region)
+			return nil, base.Invalid("Value (%s) for parameter ServiceRegion is invalid. Cross-Region endpoints are not supported.", region)
 		}
 	}
 	var zones []string

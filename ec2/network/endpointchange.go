@@ -40,7 +40,8 @@ func (x endpointChange) check(gateway bool) error {
 			return err
 		}
 		if len(ids) > 0 && gateway != (prefix == "rtb") {
-			return base.Bad(base.CodeCombination, "Gateway endpoints have route tables. Interface endpoints have subnets and security groups.")
+			return base.Bad(base.CodeCombination, "Route tables apply only to gateway endpoints. "+
+				"Subnets and security groups apply only to interface endpoints.")
 		}
 	}
 	if x.dns != nil {
@@ -49,10 +50,10 @@ func (x endpointChange) check(gateway bool) error {
 		}
 	}
 	if gateway && (x.versions != "" && x.versions != types.IpAddressTypeIpv4 || x.dns != nil && x.dns.DnsRecordIpType != "" && x.dns.DnsRecordIpType != types.DnsRecordIpTypeIpv4) {
-		return base.Bad(base.CodeCombination, "Gateway endpoints have IPv4 alone.")
+		return base.Bad(base.CodeCombination, "Gateway endpoints support only IPv4.")
 	}
 	if gateway && aws.ToBool(x.names) {
-		return base.Bad(base.CodeCombination, "Private DNS can be enabled for interface endpoints alone.")
+		return base.Bad(base.CodeCombination, "Private DNS can be enabled only for interface endpoints.")
 	}
 	if x.policy != nil && *x.policy != "" {
 		if _, err := policy.Parse([]byte(*x.policy), policy.Endpoint); err != nil {
@@ -221,7 +222,7 @@ func (s *Service) giveEndpointSix(d *fsm.Draft, e *fsm.Endpoint, subnet fsm.Subn
 		return nil
 	}
 	if subnet.Six == nil {
-		return base.Bad("InvalidParameter", "The subnet %s has no IPv6 CIDR block, which the IP address type %s needs.", subnet.ID, e.Versions)
+		return base.Bad("InvalidParameter", "The subnet %s has no IPv6 CIDR block, which the IP address type %s requires.", subnet.ID, e.Versions)
 	}
 	if len(n.Six) > 0 {
 		return nil
@@ -260,7 +261,7 @@ func (s *Service) CreateVpcEndpoint(ctx context.Context, c *principal.Caller, in
 		kind = types.VpcEndpointTypeGateway
 	}
 	if !slices.Contains(service.types(), string(kind)) {
-		return nil, base.Bad("InvalidVpcEndpointType", "The service %s has no endpoints of type %s.", *in.ServiceName, kind)
+		return nil, base.Bad("InvalidVpcEndpointType", "The service %s does not support endpoints of type %s.", *in.ServiceName, kind)
 	}
 	change := endpointChange{addTables: in.RouteTableIds, addSubnets: in.SubnetIds, addGroups: in.SecurityGroupIds, policy: in.PolicyDocument, names: in.PrivateDnsEnabled, versions: in.IpAddressType, dns: in.DnsOptions}
 	gateway := kind == types.VpcEndpointTypeGateway

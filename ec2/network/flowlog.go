@@ -139,12 +139,12 @@ func checkFormat(format string) error {
 		return nil
 	}
 	if !flowFormat.MatchString(format) {
-		return base.Bad(codeParameter, "Invalid format: %s. Name the fields in the form ${field-id}, separated by spaces.", format)
+		return base.Bad(codeParameter, "Invalid format: %s. Specify the fields in the form ${field-id}, separated by spaces.", format)
 	}
 	fields := (&fsm.FlowLog{Format: format}).Fields()
 	if len(fields) > 2*len(fsm.FlowLogFields) { // every record would have them all
-		return base.Bad(codeParameter, "Invalid format: %d fields are too many. "+
-			"Name the fields in the form ${field-id}, separated by spaces.", len(fields))
+		return base.Bad(codeParameter, "Invalid format: too many fields (%d). "+
+			"Specify the fields in the form ${field-id}, separated by spaces.", len(fields))
 	}
 	for _, f := range fields {
 		if fsm.FlowLogFields[f] == 0 {

@@ -21,9 +21,10 @@ func fitsGateway(d *fsm.Draft, x *fsm.RouteTable) error {
 	for _, r := range x.Routes {
 		switch {
 		case !strings.HasPrefix(r.Target, "eni-"):
-			return base.Invalid("The route table %s of an internet gateway cannot have the target %s. It can have local routes and network interfaces.", x.ID, r.Target)
+			return base.Invalid("The route table %s of an internet gateway cannot have the target %s. The target must be local or a network interface.", x.ID, r.Target)
 		case !slices.Contains(ranges, r.To):
-			return base.Invalid("The route table %s of an internet gateway cannot have a route to %s. It can have those to whole ranges of the VPC and of its subnets.", x.ID, r.To)
+			return base.Invalid("The route table %s of an internet gateway cannot have a route to %s. "+
+				"The destination must be an entire CIDR block of the VPC or of one of its subnets.", x.ID, r.To)
 		}
 	}
 	return nil

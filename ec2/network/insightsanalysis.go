@@ -157,7 +157,8 @@ func (s *Service) StartNetworkInsightsAnalysis(ctx context.Context, c *principal
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "network insights analysis made", "path", path, "analysis", made.ID, "passes", made.Trace.Passes)
+	s.Changed(ctx, c, "network insights analysis created",
+		"path", path, "analysis", made.ID, "passes", made.Trace.Passes)
 	out := s.begunOut(made)
 	return &sdk.StartNetworkInsightsAnalysisOutput{NetworkInsightsAnalysis: &out}, nil
 }
@@ -172,7 +173,7 @@ func (s *Service) leadsThrough(x fsm.InsightsAnalysis) bool {
 // analyse traces a path. One without a port is found if packets pass to any port that a rule of the destination names.
 func (s *Service) analyse(v *fsm.View, x fsm.InsightsPath) (first fsm.Trace, err error) {
 	if s.Trace == nil {
-		return first, errors.New("no network of this cluster can be analysed")
+		return first, errors.New("network analysis is not available in this cluster")
 	}
 	q := fsm.TraceQuestion{From: x.Source, To: x.Destination, Protocol: x.Protocol}
 	if kind, _ := fsm.ResourceOf(x.Source); kind.Type == "internet-gateway" {

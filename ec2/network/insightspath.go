@@ -134,7 +134,7 @@ func (s *Service) pathEnd(c *principal.Caller, name string, text *string) (strin
 	if rest, isARN := strings.CutPrefix(id, "arn:"); isARN {
 		parts := strings.SplitN(rest, ":", 5)
 		if len(parts) < 5 || parts[1] != "ec2" {
-			return "", base.Invalid("Value (%s) for parameter %s is invalid. Give the ID or the ARN of a resource.", id, name)
+			return "", base.Invalid("Value (%s) for parameter %s is invalid. Specify the ID or the ARN of a resource.", id, name)
 		}
 		if parts[3] != c.Account {
 			return "", base.Bad(base.CodeUnsupported, "Paths to resources of another account are not supported.")
@@ -143,7 +143,7 @@ func (s *Service) pathEnd(c *principal.Caller, name string, text *string) (strin
 	}
 	kind, ok := fsm.ResourceOf(id)
 	if !ok {
-		return "", base.Invalid("Value (%s) for parameter %s is invalid. Give the ID or the ARN of a resource.", id, name)
+		return "", base.Invalid("Value (%s) for parameter %s is invalid. Specify the ID or the ARN of a resource.", id, name)
 	}
 	if !slices.Contains(analysed, kind.Type) {
 		return "", base.Bad(base.CodeUnsupported, "Paths from or to a resource of the type %s are not supported.", kind.Type)
@@ -168,7 +168,8 @@ func (s *Service) insightsPathAsked(c *principal.Caller, in *sdk.CreateNetworkIn
 	case in.FilterAtDestination != nil && x.DestinationIP != "":
 		return x, base.Bad(base.CodeCombination, "The parameter 'filterAtDestination' may not be used in combination with 'destinationIp'")
 	case x.Port < 0 || x.Port > 65535:
-		return x, base.Invalid("Value (%d) for parameter destinationPort is invalid. Give a port up to 65535.", x.Port)
+		return x, base.Invalid("Value (%d) for parameter destinationPort is invalid. Specify a port up to 65535.",
+			x.Port)
 	}
 	if x.Source, err = s.pathEnd(c, "source", in.Source); err != nil {
 		return x, err
@@ -197,7 +198,7 @@ func (s *Service) insightsPathAsked(c *principal.Caller, in *sdk.CreateNetworkIn
 
 func pathAddress(text string) error {
 	if a, err := netip.ParseAddr(text); text != "" && (err != nil || !a.Is4()) {
-		return base.Invalid("Value (%s) for parameter ipAddress is invalid. Give an IPv4 address.", text)
+		return base.Invalid("Value (%s) for parameter ipAddress is invalid. Specify an IPv4 address.", text)
 	}
 	return nil
 }
@@ -213,7 +214,7 @@ func pathFilterAsked(in *types.PathRequestFilter) (*fsm.PathFilter, error) {
 		}
 		*to = &fsm.PortRange{From: aws.ToInt32(r.FromPort), To: aws.ToInt32(r.ToPort)}
 		if (*to).From < 0 || (*to).To > 65535 || (*to).To < (*to).From {
-			return nil, base.Invalid("Value (%s) for parameter portRange is invalid. Give ports up to 65535, the lower one first.", portsText(*to))
+			return nil, base.Invalid("Value (%s) for parameter portRange is invalid. Specify ports up to 65535, the lower one first.", portsText(*to))
 		}
 	}
 	if err := pathAddress(x.Source); err != nil {

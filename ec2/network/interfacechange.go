@@ -15,7 +15,7 @@ import (
 )
 
 func errAddressLimit(most int) error {
-	return base.Bad("PrivateIpAddressLimitExceeded", "Number of private addresses will exceed limit: the interface can have %d.", most)
+	return base.Bad("PrivateIpAddressLimitExceeded", "Number of private addresses will exceed limit: the interface can have at most %d.", most)
 }
 
 // AskedAddresses are the addresses that a request wants for a new interface.

@@ -173,9 +173,9 @@ func (x sixPick) namedPrefixes(n *fsm.Interface, asked AskedSix) error {
 		p, err := netip.ParsePrefix(text)
 		switch {
 		case err != nil || !p.Addr().Is6() || p.Bits() != fsm.SixPrefixBits || p != p.Masked():
-			return base.Invalid("Value (%s) for parameter ipv6Prefixes is invalid. It must be an IPv6 range of %d bits.", text, fsm.SixPrefixBits)
+			return base.Invalid("Value (%s) for parameter ipv6Prefixes is invalid. It must be a /%d IPv6 prefix.", text, fsm.SixPrefixBits)
 		case !x.whole.Contains(p.Addr()) || x.own(p):
-			return base.Invalid("Prefix %s does not fall within the addresses of the subnet that interfaces can have", text)
+			return base.Invalid("Prefix %s does not fall within the subnet's assignable address range", text)
 		case x.taken(n, p):
 			return base.Bad("InvalidIPAddress.InUse", "Prefix %s is in use.", text)
 		}

@@ -46,16 +46,17 @@ func (s *Service) UnassignIpv6Addresses(ctx context.Context, c *principal.Caller
 		for _, text := range in.Ipv6Addresses {
 			at := slices.Index(n.Six, canonical(text))
 			if at < 0 {
-				return base.Invalid("Some of the specified addresses are not assigned to interface %s: %s is none of its IPv6 addresses", n.ID, text)
+				return base.Invalid("Some of the specified addresses are not assigned to interface %s: %s is not one of its IPv6 addresses", n.ID, text)
 			}
 			if at == 0 && n.PrimarySix {
-				return base.Invalid("Address %s is the primary IPv6 address of interface %s, which it keeps until it is detached.", text, n.ID)
+				return base.Invalid("Address %s is the primary IPv6 address of interface %s and cannot be unassigned "+
+					"until the interface is detached.", text, n.ID)
 			}
 			n.Six = slices.Delete(slices.Clone(n.Six), at, at+1)
 		}
 		for _, p := range in.Ipv6Prefixes {
 			if !slices.Contains(n.SixPrefixes, p) {
-				return base.Invalid("Some of the specified prefixes are not assigned to interface %s: %s is none of its prefixes", n.ID, p)
+				return base.Invalid("Some of the specified prefixes are not assigned to interface %s: %s is not one of its prefixes", n.ID, p)
 			}
 		}
 		n.SixPrefixes = without(n.SixPrefixes, in.Ipv6Prefixes...)

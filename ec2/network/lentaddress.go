@@ -178,5 +178,5 @@ func freeIn(v *fsm.View, seed uint32, suits func(fsm.AddressPool) bool, given fu
 func errNoCapacity() error {
 	// EC2 has status 500 for this, but here no retry helps until somebody adds or releases addresses.
 	return base.Bad("InsufficientAddressCapacity",
-		"Not enough available addresses to satisfy your minimum request. The operator of this region adds some with: hive network pool add RANGE")
+		"Not enough available addresses to satisfy your minimum request. An operator can add more with: hive network pool add RANGE")
 }

@@ -53,7 +53,7 @@ func unmanaged(n fsm.Interface) error {
 	if n.Manager == "" {
 		return nil
 	}
-	return base.Bad("OperationNotPermitted", "You are not allowed to manage the interface %s. It is a part of %s.", n.ID, n.Manager)
+	return base.Bad("OperationNotPermitted", "You are not allowed to manage the interface %s. It is managed by %s.", n.ID, n.Manager)
 }
 
 // inUseByManager refuses an Elastic IP address of an interface that another resource manages.

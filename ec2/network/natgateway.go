@@ -134,7 +134,7 @@ func natAskedBy(in *sdk.CreateNatGatewayInput) (out natAsked, err error) {
 	case !out.private && aws.ToString(in.AllocationId) == "":
 		return out, base.Missing("allocationId")
 	case !out.private && in.SecondaryPrivateIpAddressCount != nil:
-		return out, base.Bad(base.CodeCombination, "The parameter secondaryPrivateIpAddressCount needs connectivityType private.")
+		return out, base.Bad(base.CodeCombination, "The parameter secondaryPrivateIpAddressCount requires connectivityType private.")
 	}
 	out.addresses = AskedAddresses{Primary: aws.ToString(in.PrivateIpAddress), Secondary: in.SecondaryPrivateIpAddresses, More: int(aws.ToInt32(in.SecondaryPrivateIpAddressCount)), Six: AskedSix{Count: aws.Int32(0)}}
 	if !out.private {
@@ -157,7 +157,7 @@ func natAskedBy(in *sdk.CreateNatGatewayInput) (out natAsked, err error) {
 // privateFor returns how many private addresses have to be chosen for Elastic IP addresses when a request names some.
 func privateFor(allocations, private []string) (int, error) {
 	if len(private) > 0 && len(private) != len(allocations) {
-		return 0, base.Invalid("The number of private IP addresses (%d) must be that of the allocation IDs (%d).", len(private), len(allocations))
+		return 0, base.Invalid("The number of private IP addresses (%d) must match the number of allocation IDs (%d).", len(private), len(allocations))
 	}
 	return len(allocations) - len(private), nil
 }

@@ -52,7 +52,7 @@ func (s *Service) AssociateNatGatewayAddress(
 			return errConnectivity(r, types.ConnectivityTypePublic)
 		}
 		if len(r.addresses)+len(in.AllocationIds) > maxPublic {
-			return base.Bad("AddressLimitExceeded", "A NAT gateway can have %d Elastic IP addresses. %s has %d.", maxPublic, r.ID, len(r.addresses))
+			return base.Bad("AddressLimitExceeded", "A NAT gateway can have at most %d Elastic IP addresses. %s has %d.", maxPublic, r.ID, len(r.addresses))
 		}
 		nic, private, err := s.grow(d, r, in.PrivateIpAddresses, more)
 		if err != nil {
@@ -73,7 +73,7 @@ func (s *Service) AssociateNatGatewayAddress(
 }
 
 func errConnectivity(r natRow, needs types.ConnectivityType) error {
-	return base.Bad(base.CodeUnsupported, "The operation needs a NAT gateway with the connectivity type %s. %s has another.", needs, r.ID)
+	return base.Bad(base.CodeUnsupported, "The operation requires a NAT gateway with the connectivity type %s. %s has a different type.", needs, r.ID)
 }
 
 // DisassociateNatGatewayAddress takes secondary Elastic IP addresses from a public NAT gateway, and their private addresses with them.
@@ -108,7 +108,7 @@ func (r natRow) shrink(d *fsm.Draft, names []string, name func(fsm.NATAddress) s
 		case i < 0:
 			return nil, missing(n)
 		case i == 0:
-			return nil, base.Invalid("%s is the primary address of %s, which it keeps until it is deleted.", n, r.ID)
+			return nil, base.Invalid("%s is the primary address of %s and cannot be removed.", n, r.ID)
 		}
 		gone = append(gone, r.addresses[i])
 		nic.Secondary = without(nic.Secondary, r.addresses[i].Private)
@@ -165,7 +165,7 @@ func (s *Service) UnassignPrivateNatGatewayAddress(
 			return errConnectivity(r, types.ConnectivityTypePrivate)
 		}
 		gone, err := r.shrink(d, in.PrivateIpAddresses, func(a fsm.NATAddress) string { return a.Private }, func(a string) error {
-			return base.Invalid("Value (%s) for parameter privateIpAddresses is invalid. It is no address of %s.", a, r.ID)
+			return base.Invalid("Value (%s) for parameter privateIpAddresses is invalid. It is not an address of %s.", a, r.ID)
 		})
 		out.NatGatewayAddresses = r.addressesOut(types.NatGatewayAddressStatusUnassigning, gone)
 		return err

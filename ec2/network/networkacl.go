@@ -349,7 +349,7 @@ func (s *Service) CreateNetworkAclEntry(ctx context.Context, c *principal.Caller
 			}
 		}
 		if have >= maxEntries {
-			return base.Bad("NetworkAclEntryLimitExceeded", "The maximum number of entries of a network ACL in one direction has been reached: %d.", maxEntries)
+			return base.Bad("NetworkAclEntryLimitExceeded", "The maximum number of entries per direction in a network ACL has been reached: %d.", maxEntries)
 		}
 		x.Entries = slices.Insert(x.Entries, at, e)
 		fsm.NetworkACLs.Save(d, x.ID, *x)
@@ -453,6 +453,6 @@ func (s *Service) ReplaceNetworkAclAssociation(ctx context.Context, c *principal
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "subnet uses another network ACL", "acl", aws.ToString(in.NetworkAclId), "association", made)
+	s.Changed(ctx, c, "network ACL association replaced", "acl", aws.ToString(in.NetworkAclId), "association", made)
 	return &sdk.ReplaceNetworkAclAssociationOutput{NewAssociationId: &made}, nil
 }

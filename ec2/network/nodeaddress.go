@@ -27,7 +27,7 @@ func nodeFor(v *fsm.View, publics []string) (node fsm.NodeID, err error) {
 		switch own := fsm.NodeOfPublic(v, p); {
 		case own == "" || own == node:
 		case node != "":
-			return "", base.Invalid("Address %s can be used on the node %s only, and address %s on the node %s only. Use one of them.", first, node, p, own)
+			return "", base.Invalid("Address %s can be used only on node %s, and address %s only on node %s. Use one of them.", first, node, p, own)
 		default:
 			node, first = own, p
 		}
@@ -76,7 +76,8 @@ func staysOn(d *fsm.Draft, i fsm.Instance, node fsm.NodeID, public string) error
 		return nil
 	}
 	if i.Node != node {
-		return base.Invalid("Address %s can be used on the node %s only. The instance %s runs on %s. Stop it and try again: it then starts on %s.",
+		return base.Invalid("Address %s can be used only on node %s, but the instance %s is running on %s. "+
+			"Stop the instance and try again. It will then start on %s.",
 			public, node, i.ID, i.Node, node)
 	}
 	return nil

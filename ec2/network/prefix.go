@@ -38,10 +38,10 @@ func (s *Service) PickPrefixes(d *fsm.Draft, subnet fsm.Subnet, named []string, 
 	for _, text := range named {
 		p, err := netip.ParsePrefix(text)
 		if err != nil || !p.Addr().Is4() || p.Bits() != prefixBits || p != p.Masked() {
-			return nil, base.Invalid("Value (%s) for parameter ipv4Prefixes is invalid. It must be an IPv4 range of %d bits.", text, prefixBits)
+			return nil, base.Invalid("Value (%s) for parameter ipv4Prefixes is invalid. It must be a /%d IPv4 prefix.", text, prefixBits)
 		}
 		if !assignable(subnet, p) {
-			return nil, base.Invalid("Prefix %s does not fall within the addresses of the subnet that interfaces can have", text)
+			return nil, base.Invalid("Prefix %s does not fall within the subnet's assignable address range", text)
 		}
 		if !free(p) {
 			return nil, base.Bad("InvalidIPAddress.InUse", "Prefix %s is in use.", text)

@@ -19,7 +19,7 @@ import (
 const maxPrefixes = 1000
 
 func errFull(most int32) error {
-	return base.Bad("PrefixListMaxEntriesExceeded", "You've reached the maximum number of entries of the prefix list: %d.", most)
+	return base.Bad("PrefixListMaxEntriesExceeded", "You've reached the maximum number of entries for the prefix list: %d.", most)
 }
 
 func checkPrefixListName(name string) error {

@@ -110,12 +110,12 @@ func (s *Service) UnassignPrivateIpAddresses(ctx context.Context, c *principal.C
 	return &sdk.UnassignPrivateIpAddressesOutput{}, s.changeInterface(ctx, c, in.NetworkInterfaceId, nil, func(_ *fsm.Draft, n *fsm.Interface) error {
 		for _, a := range in.PrivateIpAddresses {
 			if !slices.Contains(n.Secondary, a) {
-				return base.Invalid("Some of the specified addresses are not assigned to interface %s: %s is none of its secondary addresses", n.ID, a)
+				return base.Invalid("Some of the specified addresses are not assigned to interface %s: %s is not one of its secondary addresses", n.ID, a)
 			}
 		}
 		for _, p := range in.Ipv4Prefixes {
 			if !slices.Contains(n.Prefixes, p) {
-				return base.Invalid("Some of the specified prefixes are not assigned to interface %s: %s is none of its prefixes", n.ID, p)
+				return base.Invalid("Some of the specified prefixes are not assigned to interface %s: %s is not one of its prefixes", n.ID, p)
 			}
 		}
 		n.Secondary, n.Prefixes = without(n.Secondary, in.PrivateIpAddresses...), without(n.Prefixes, in.Ipv4Prefixes...)

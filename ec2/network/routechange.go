@@ -305,7 +305,7 @@ func (s *Service) CreateRoute(ctx context.Context, c *principal.Caller, in *sdk.
 			}
 		}
 		if weighRoutes(d, *x, nil) > maxRoutes {
-			return base.Bad("RouteLimitExceeded", "The maximum number of routes of a route table has been reached: %d.", maxRoutes)
+			return base.Bad("RouteLimitExceeded", "The maximum number of routes per route table has been reached: %d.", maxRoutes)
 		}
 		fsm.RouteTables.Save(d, x.ID, *x)
 		return nil
@@ -327,7 +327,7 @@ func (s *Service) ReplaceRoute(ctx context.Context, c *principal.Caller, in *sdk
 		at, local := routeTo(x, to), slices.Contains(vpc.Ranges(), to.String())
 		if aws.ToBool(in.LocalTarget) {
 			if !local {
-				return base.Invalid("The route to %s cannot be local: it is none of the VPC's own ranges.", to)
+				return base.Invalid("The route to %s cannot be local: it is not a CIDR block of the VPC.", to)
 			}
 			x.Routes = slices.DeleteFunc(x.Routes, func(r fsm.Route) bool { return r.To == to.String() })
 			fsm.RouteTables.Save(d, x.ID, *x)

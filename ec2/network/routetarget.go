@@ -100,7 +100,8 @@ func targetOf(d *fsm.Draft, c *principal.Caller, x *fsm.RouteTable, to netip.Pre
 			continue
 		}
 		if target != nil && target.parameter != t.parameter {
-			return "", base.Bad("InvalidParameterCombination", "The parameters %s and %s cannot be used together. A route has one target.", lower(target.parameter), lower(t.parameter))
+			return "", base.Bad("InvalidParameterCombination", "The parameters %s and %s cannot be used together. "+
+				"A route can have only one target.", lower(target.parameter), lower(t.parameter))
 		}
 		if target == nil || strings.HasPrefix(*id, t.prefix+"-") { // several kinds can share a parameter
 			target, given = &routeTargets[i], *id
@@ -117,10 +118,11 @@ func targetOf(d *fsm.Draft, c *principal.Caller, x *fsm.RouteTable, to netip.Pre
 		return "", err
 	}
 	if target.prefix == "nat" && to == translated {
-		return "", base.Bad(base.CodeUnsupported, "NAT64 is not supported: a NAT gateway translates no IPv6 addresses. Give the instances IPv4 addresses too.")
+		return "", base.Bad(base.CodeUnsupported, "NAT64 is not supported: "+
+			"NAT gateways do not translate IPv6 addresses. Assign IPv4 addresses to the instances.")
 	}
 	if target.only != nil && to.IsValid() && !target.only(to.Addr()) {
-		return "", base.Invalid("The route to %s cannot have the target %s, which is for another kind of address.", to, given)
+		return "", base.Invalid("The route to %s cannot have the target %s, which is for a different address family.", to, given)
 	}
 	vpc, _ := fsm.VPCs.Read(d, x.VPC)
 	if !target.within && slices.ContainsFunc(vpc.Ranges(), func(cidr string) bool {

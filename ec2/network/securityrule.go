@@ -107,7 +107,8 @@ func portsOf(protocol string, from, to *int32) (int32, int32, error) {
 		case from == nil || to == nil:
 			return 0, 0, base.Invalid("Invalid value 'Must specify both from and to ports with TCP/UDP.' for portRange.")
 		case first < 0 || last > 65535 || first > last:
-			return 0, 0, base.Invalid("Invalid value '%d-%d' for portRange. TCP/UDP port range must be between 0 and 65535, the first port not above the last.", first, last)
+			return 0, 0, base.Invalid("Invalid value '%d-%d' for portRange. TCP/UDP port range must be between 0 and "+
+				"65535, and the first port must not exceed the last.", first, last)
 		}
 	case "icmp", "icmpv6":
 		switch {
@@ -361,7 +362,7 @@ func (s *Service) ModifySecurityGroupRules(ctx context.Context, c *principal.Cal
 				return err
 			}
 			if len(wanted) != 1 {
-				return base.Bad(base.CodeCombination, "A rule has exactly one of CidrIpv4, CidrIpv6, PrefixListId and ReferencedGroupId")
+				return base.Bad(base.CodeCombination, "A rule must have exactly one of CidrIpv4, CidrIpv6, PrefixListId and ReferencedGroupId")
 			}
 			w := wanted[0]
 			if other, exists := find(have, w.terms); exists && other.ID != have[i].ID {
@@ -410,7 +411,7 @@ func (s *Service) UpdateSecurityGroupRuleDescriptionsEgress(ctx context.Context,
 
 func (s *Service) describe(ctx context.Context, c *principal.Caller, x change, texts []types.SecurityGroupRuleDescription) error {
 	if (len(x.list) == 0) == (len(texts) == 0) {
-		return base.Bad(base.CodeCombination, "Name the rules either by IpPermissions or by SecurityGroupRuleDescriptions")
+		return base.Bad(base.CodeCombination, "Specify either IpPermissions or SecurityGroupRuleDescriptions")
 	}
 	return s.change(ctx, x.dry, func(d *fsm.Draft) error {
 		g, err := x.group(d, c)

@@ -77,7 +77,7 @@ func (s *Service) AssociateSubnetCidrBlock(ctx context.Context, c *principal.Cal
 			return err
 		}
 		if x.Six != nil {
-			return base.Bad("CidrLimitExceeded", "The subnet '%s' has an IPv6 CIDR block already: %s.", id, x.Six.CIDR)
+			return base.Bad("CidrLimitExceeded", "The subnet '%s' already has an IPv6 CIDR block: %s.", id, x.Six.CIDR)
 		}
 		vpc, _ := fsm.VPCs.Read(d, x.VPC)
 		x.Six, err = s.newSixSubnet(d, vpc, x.Zone, cidr)
@@ -87,7 +87,7 @@ func (s *Service) AssociateSubnetCidrBlock(ctx context.Context, c *principal.Cal
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "IPv6 range added to a subnet", "subnet", id, "cidr", x.Six.CIDR)
+	s.Changed(ctx, c, "subnet IPv6 CIDR block associated", "subnet", id, "cidr", x.Six.CIDR)
 	out := sixSubnetOut(*x.Six, types.SubnetCidrBlockStateCodeAssociating)
 	return &sdk.AssociateSubnetCidrBlockOutput{Ipv6CidrBlockAssociation: &out, SubnetId: aws.String(id)}, nil
 }
@@ -123,7 +123,7 @@ func (s *Service) DisassociateSubnetCidrBlock(ctx context.Context, c *principal.
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "IPv6 range removed from a subnet", "subnet", from.ID, "cidr", gone.CIDR)
+	s.Changed(ctx, c, "subnet IPv6 CIDR block disassociated", "subnet", from.ID, "cidr", gone.CIDR)
 	out := sixSubnetOut(gone, types.SubnetCidrBlockStateCodeDisassociating)
 	return &sdk.DisassociateSubnetCidrBlockOutput{Ipv6CidrBlockAssociation: &out, SubnetId: aws.String(string(from.ID))}, nil
 }

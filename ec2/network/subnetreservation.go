@@ -134,7 +134,7 @@ func (s *Service) CreateSubnetCidrReservation(
 		}
 		for _, x := range fsm.SubnetReservations.ReadBy(d, fsm.BySubnet, id) {
 			if other, err := netip.ParsePrefix(x.CIDR); err != nil || other.Overlaps(cidr) {
-				return base.Invalid("The CIDR '%s' overlaps that of the reservation '%s'.", cidr, x.ID)
+				return base.Invalid("The CIDR '%s' overlaps with the reservation '%s'.", cidr, x.ID)
 			}
 		}
 		name, err := s.NewID("scr")
@@ -149,7 +149,7 @@ func (s *Service) CreateSubnetCidrReservation(
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "range of a subnet reserved", "reservation", made.ID, "subnet", id, "cidr", made.CIDR)
+	s.Changed(ctx, c, "subnet CIDR reservation created", "reservation", made.ID, "subnet", id, "cidr", made.CIDR)
 	out := made.out()
 	return &sdk.CreateSubnetCidrReservationOutput{SubnetCidrReservation: &out}, nil
 }

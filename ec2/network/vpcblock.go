@@ -53,7 +53,7 @@ func (s *Service) AssociateVpcCidrBlock(ctx context.Context, c *principal.Caller
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "range added to a VPC", "vpc", id, "cidr", added.CIDR)
+	s.Changed(ctx, c, "VPC CIDR block associated", "vpc", id, "cidr", added.CIDR)
 	out := &sdk.AssociateVpcCidrBlockOutput{VpcId: aws.String(id)}
 	out.CidrBlockAssociation, out.Ipv6CidrBlockAssociation = s.eitherOut(added, types.VpcCidrBlockStateCodeAssociating)
 	return out, nil
@@ -63,11 +63,11 @@ func (s *Service) AssociateVpcCidrBlock(ctx context.Context, c *principal.Caller
 func (s *Service) addBlock(d *fsm.Draft, vpc *fsm.VPC, cidr netip.Prefix) (added fsm.VPCBlock, err error) {
 	for _, have := range vpc.CIDRs() {
 		if p, err := netip.ParsePrefix(have); err != nil || p.Overlaps(cidr) {
-			return added, base.Bad("InvalidVpc.Range", "The CIDR '%s' conflicts with %s, which the VPC has.", cidr, have)
+			return added, base.Bad("InvalidVpc.Range", "The CIDR '%s' conflicts with %s, which is already associated with the VPC.", cidr, have)
 		}
 	}
 	if len(vpc.Blocks)+1 >= maxBlocks {
-		return added, base.Bad("CidrLimitExceeded", "The maximum number of CIDR blocks of a VPC has been reached: %d.", maxBlocks)
+		return added, base.Bad("CidrLimitExceeded", "The maximum number of CIDR blocks per VPC has been reached: %d.", maxBlocks)
 	}
 	id, err := s.NewID("vpc-cidr-assoc")
 	if err != nil {
@@ -115,7 +115,7 @@ func (s *Service) DisassociateVpcCidrBlock(ctx context.Context, c *principal.Cal
 	if err != nil {
 		return nil, err
 	}
-	s.Changed(ctx, c, "range removed from a VPC", "vpc", from.ID, "cidr", gone.CIDR)
+	s.Changed(ctx, c, "VPC CIDR block disassociated", "vpc", from.ID, "cidr", gone.CIDR)
 	out := &sdk.DisassociateVpcCidrBlockOutput{VpcId: aws.String(string(from.ID))}
 	out.CidrBlockAssociation, out.Ipv6CidrBlockAssociation = s.eitherOut(gone, types.VpcCidrBlockStateCodeDisassociating)
 	return out, nil

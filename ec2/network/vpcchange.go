@@ -242,7 +242,7 @@ func (s *Service) CreateDefaultSubnet(ctx context.Context, c *principal.Caller, 
 		if made, ok, err = s.newDefaultSubnet(vpc, zone, used); err != nil {
 			return err
 		} else if !ok {
-			return base.Bad("InsufficientFreeAddressesInSubnet", "The default VPC has no free range of /%d for another subnet.", defaultSubnetBits)
+			return base.Bad("InsufficientFreeAddressesInSubnet", "The default VPC has no free /%d CIDR block for another subnet.", defaultSubnetBits)
 		}
 		fsm.Subnets.Save(d, made.ID, made)
 		if declined, ok := fsm.DeclinedNetworks.Read(d, vpc.Account); ok {

@@ -26,7 +26,7 @@ var services = netip.MustParsePrefix("fd00:ec2::/32")
 func (s *Service) sixAsked(provided *bool, border *string) (asked bool, group string, err error) {
 	asked, group = aws.ToBool(provided), aws.ToString(border)
 	if group != "" && !asked {
-		return false, "", base.Bad(base.CodeCombination, "The parameter ipv6CidrBlockNetworkBorderGroup needs amazonProvidedIpv6CidrBlock")
+		return false, "", base.Bad(base.CodeCombination, "The parameter ipv6CidrBlockNetworkBorderGroup requires amazonProvidedIpv6CidrBlock")
 	}
 	return asked, cmp.Or(group, s.Region), nil
 }
@@ -34,7 +34,7 @@ func (s *Service) sixAsked(provided *bool, border *string) (asked bool, group st
 // addSix gives a VPC another IPv6 range that no other VPC has: one of the operator's pools, or else a unique local one (RFC 4193).
 func (s *Service) addSix(d *fsm.Draft, vpc *fsm.VPC, group string) (fsm.VPCBlock, error) {
 	if len(vpc.Six) >= maxBlocks {
-		return fsm.VPCBlock{}, base.Bad("CidrLimitExceeded", "The maximum number of CIDR blocks of a VPC has been reached: %d.", maxBlocks)
+		return fsm.VPCBlock{}, base.Bad("CidrLimitExceeded", "The maximum number of CIDR blocks per VPC has been reached: %d.", maxBlocks)
 	}
 	id, err := s.NewID("vpc-cidr-assoc")
 	if err != nil {
@@ -76,7 +76,8 @@ func (s *Service) publicSix(d *fsm.Draft, zone string) (netip.Prefix, error) {
 	}
 	switch {
 	case !known:
-		return netip.Prefix{}, base.Invalid("Value (%s) for parameter ipv6CidrBlockNetworkBorderGroup is invalid. Give %s, or a zone that has a pool of IPv6 addresses.", zone, s.Region)
+		return netip.Prefix{}, base.Invalid("Value (%s) for parameter ipv6CidrBlockNetworkBorderGroup is invalid. "+
+			"Specify %s, or a zone that has a pool of IPv6 addresses.", zone, s.Region)
 	case zone != "":
 		return netip.Prefix{}, errNoCapacity()
 	}

@@ -43,31 +43,31 @@ func (c Cluster) infeasible(v *fsm.View, i fsm.Instance, m fsm.Member, n Node, o
 	apart, lacks, gpus := with.conflict(m.ID), n.Lacks(want), want.gpus.left(n)
 	switch {
 	case !n.Alive || fsm.IsAbsent(v, m.ID):
-		return "does not answer"
+		return "is not responding"
 	case m.GivesInstances():
 		return "is being drained"
 	case !m.TakesInstances():
-		return "gets no new instances (hive node uncordon would change that)"
+		return "is cordoned (run hive node uncordon to allow new instances)"
 	case !slices.Contains(n.Caps, CapEC2):
-		return "runs no instances"
+		return "cannot run instances"
 	case n.NoGuests != "":
-		return "runs no instances: " + n.NoGuests
+		return "cannot run instances: " + n.NoGuests
 	case !n.Supports(i.Arch):
-		return fmt.Sprintf("runs no guests of the architecture %s (on that node, hive config emulate=%s would permit them, and they would be slow)", i.Arch, i.Arch)
+		return fmt.Sprintf("cannot run %s instances (hive config emulate=%s on that node enables slow emulation)", i.Arch, i.Arch)
 	case lacks != "":
 		return lacks
 	case only != "" && only != m.ID:
-		return fmt.Sprintf("does not answer for the instance's public address, which is for %s alone", only)
+		return fmt.Sprintf("does not serve the instance's public IP address, which is bound to %s", only)
 	case n.Zone != i.Zone && !c.OtherZones():
-		return fmt.Sprintf("is in zone %s, and the instance belongs to %s (the setting instances.other-zones would permit it)", n.Zone, i.Zone)
+		return fmt.Sprintf("is in zone %s, but the instance belongs to %s (the setting instances.other-zones would permit it)", n.Zone, i.Zone)
 	case apart != "":
 		return apart
 	case gpus < i.GPUs && (i.Node != m.ID || !i.Runs()):
-		return fmt.Sprintf("has %d GPUs left, and %s needs %d", gpus, i.Type, i.GPUs)
+		return fmt.Sprintf("has %d GPUs free, but %s needs %d", gpus, i.Type, i.GPUs)
 	case n.MemoryMiB-used.Memory < i.Memory:
-		return fmt.Sprintf("has %d MiB of memory left, and %s needs %d", max(n.MemoryMiB-used.Memory, 0), i.Type, i.Memory)
+		return fmt.Sprintf("has %d MiB of memory free, but %s needs %d", max(n.MemoryMiB-used.Memory, 0), i.Type, i.Memory)
 	case n.VCPUs-used.VCPUs < i.VCPUs:
-		return fmt.Sprintf("has %d vCPUs left, and %s needs %d", max(n.VCPUs-used.VCPUs, 0), i.Type, i.VCPUs)
+		return fmt.Sprintf("has %d vCPUs free, but %s needs %d", max(n.VCPUs-used.VCPUs, 0), i.Type, i.VCPUs)
 	}
 	return ""
 }

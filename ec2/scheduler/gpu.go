@@ -36,5 +36,6 @@ func (d gpuRequest) left(n Node) int {
 
 // missing explains that a node has too few GPUs in total.
 func (d gpuRequest) missing(n Node) string {
-	return fmt.Sprintf("has %d GPUs for %s types, and the instance needs %d (hive config gpus=… names them, and hive doctor checks them)", d.of(n), d.family, d.count)
+	return fmt.Sprintf("has %d GPUs for %s types, but the instance needs %d (add them with hive config gpus=… and "+
+		"check them with hive doctor)", d.of(n), d.family, d.count)
 }

@@ -86,7 +86,7 @@ func (c *Group) conflict(node fsm.NodeID) string {
 	case c.permits(there, c.partition):
 		return ""
 	case c.Strategy == fsm.PlacePartition:
-		return fmt.Sprintf("has partition %d of the placement group %s, and the instance belongs to partition %d", there.partition, c.Name, c.partition)
+		return fmt.Sprintf("hosts partition %d of the placement group %s, but the instance belongs to partition %d", there.partition, c.Name, c.partition)
 	}
-	return fmt.Sprintf("has %s, from which the placement group %s keeps the instance apart", there.one, c.Name)
+	return fmt.Sprintf("hosts %s, and the placement group %s requires separate nodes", there.one, c.Name)
 }

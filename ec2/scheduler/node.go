@@ -48,9 +48,9 @@ func (n Node) Healthy(v *fsm.View) bool { return n.Alive && !n.Unleased && !fsm.
 func (n Node) Lacks(want Request) string {
 	switch {
 	case want.tpm && !n.TPM:
-		return "has no swtpm for the instance's TPM (install it there, and start the daemon again)"
+		return "has no swtpm for the instance's TPM (install it on that node and restart the daemon)"
 	case want.secure && !slices.Contains(n.SecureBoot, want.Arch):
-		return "has no firmware with Secure Boot (hive doctor on that node names the package)"
+		return "has no Secure Boot firmware (run hive doctor on that node to find the package)"
 	case want.gpus.of(n) < want.gpus.count:
 		return want.gpus.missing(n)
 	}

@@ -63,7 +63,7 @@ func (m *Manager) ExportImage(ctx context.Context, c *principal.Caller, in *ec2.
 	if err != nil {
 		return nil, err
 	}
-	m.Changed(ctx, c, "export begun", "task", row.ID, "image", row.Image, "bucket", row.Bucket)
+	m.Changed(ctx, c, "export started", "task", row.ID, "image", row.Image, "bucket", row.Bucket)
 	t := exportOut(row)
 	return &ec2.ExportImageOutput{
 		Description: t.Description, DiskImageFormat: types.DiskImageFormat(row.Format), ExportImageTaskId: t.ExportImageTaskId, ImageId: t.ImageId, Progress: t.Progress,
@@ -116,7 +116,7 @@ func exportable(d *fsm.Draft, task fsm.ExportTask) error {
 	}
 	for _, m := range x.Mappings {
 		if disk, _ := fsm.Snapshots.Get(d.View(), m.Snapshot); m.Encrypted || len(disk.Key) > 0 {
-			return base.Bad("NotExportable", "The image '%s' has an encrypted snapshot. Only images without encryption can be exported.", x.ID)
+			return base.Bad("NotExportable", "The image '%s' has an encrypted snapshot. Only unencrypted images can be exported.", x.ID)
 		}
 	}
 	root, err := rootOf(d.View(), x)
@@ -124,7 +124,7 @@ func exportable(d *fsm.Draft, task fsm.ExportTask) error {
 		return err
 	}
 	if task.Format == string(types.DiskImageFormatVhd) && root.Size > largestVHD {
-		return base.Bad("NotExportable", "The disk of image '%s' has %d GiB, a VHD at most %d. Choose another format.", x.ID, root.Size, largestVHD)
+		return base.Bad("NotExportable", "The disk of image '%s' is %d GiB, but VHD is limited to %d GiB. Choose another format.", x.ID, root.Size, largestVHD)
 	}
 	for _, other := range fsm.ExportTasks.ReadBy(d, fsm.ByState, exportActive) {
 		if other.Image == x.ID {

@@ -43,7 +43,7 @@ func (m *Manager) nextExport(ctx context.Context, lost downSince) (next fsm.Expo
 	}
 	if err != nil {
 		if ctx.Err() == nil && !errors.Is(err, errNotOwner) {
-			m.Log.ErrorContext(ctx, "exports cannot be looked up", "err", err)
+			m.Log.ErrorContext(ctx, "cannot list export tasks", "err", err)
 		}
 		return next, false
 	}
@@ -74,7 +74,7 @@ func (m *Manager) runExport(ctx context.Context, task fsm.ExportTask, dir string
 	log := m.Log.With("task", task.ID)
 	err := supervise.Guard(ctx, "ec2-exports", func() error { return m.export(ctx, &task, dir) })
 	if gone := os.RemoveAll(dir); gone != nil {
-		log.ErrorContext(ctx, "an export's files are not removed", "dir", dir, "err", gone)
+		log.ErrorContext(ctx, "cannot remove export files", "dir", dir, "err", gone)
 	}
 	if err == nil {
 		log.InfoContext(ctx, "export completed", "bucket", task.Bucket, "key", exportKey(task))
@@ -85,24 +85,24 @@ func (m *Manager) runExport(ctx context.Context, task fsm.ExportTask, dir string
 	}
 	now, unread := m.reloadExport(task)
 	if unread != nil {
-		log.ErrorContext(ctx, "an export's record cannot be read; it begins again", "err", unread)
+		log.ErrorContext(ctx, "cannot read export task; it will restart", "err", unread)
 		return
 	}
 	if now.Status == exportActive && now.Node != m.cfg.Node {
-		log.InfoContext(ctx, "export given up: another node carries it out")
+		log.InfoContext(ctx, "export stopped: another node has taken it over")
 		return
 	}
 	if left := m.cfg.Store.Abandon(ctx, objectOf(task)); left != nil {
-		log.ErrorContext(ctx, "an export's unfinished upload is not removed", "bucket", task.Bucket, "key", exportKey(task), "err", left)
+		log.ErrorContext(ctx, "cannot abort the incomplete upload of an export", "bucket", task.Bucket, "key", exportKey(task), "err", left)
 	}
 	if now.Status != exportActive {
-		log.InfoContext(ctx, "export given up: it was cancelled")
+		log.InfoContext(ctx, "export stopped: it was cancelled")
 		return
 	}
 	log.WarnContext(ctx, "export failed", "err", err)
 	recordErr := m.recordExport(ctx, &task, func(t *fsm.ExportTask) { t.Status, t.Message = exportDeleted, failureMessage(err) })
 	if recordErr != nil && !errors.Is(recordErr, errNotOwner) {
-		log.ErrorContext(ctx, "an export's failure is not recorded; it begins again", "err", recordErr)
+		log.ErrorContext(ctx, "cannot record export failure; the task will restart", "err", recordErr)
 	}
 }
 

@@ -49,7 +49,7 @@ type diskSource struct {
 func (d diskSource) location() (bucket, key string, err error) {
 	switch {
 	case d.bucket != nil && d.url != nil:
-		return "", "", base.Bad(base.CodeCombination, "A disk container has either a UserBucket or a Url.")
+		return "", "", base.Bad(base.CodeCombination, "A disk container must specify either a UserBucket or a Url.")
 	case d.bucket != nil:
 		bucket, key = aws.ToString(d.bucket.S3Bucket), aws.ToString(d.bucket.S3Key)
 	case d.url != nil:
@@ -83,7 +83,7 @@ func (m *Manager) task(ctx context.Context, c *principal.Caller, prefix string, 
 	body, size, err := m.cfg.Objects(ctx, c, bucket, key) // also checks that the caller may use its KMS key
 	if err != nil {
 		if isRefusal(err) {
-			return fsm.ImportTask{}, base.Bad("InvalidParameter", "The object %s of bucket %s cannot be read: %v", key, bucket, err)
+			return fsm.ImportTask{}, base.Bad("InvalidParameter", "The object %s in bucket %s cannot be read: %v", key, bucket, err)
 		}
 		return fsm.ImportTask{}, err
 	}
@@ -91,7 +91,7 @@ func (m *Manager) task(ctx context.Context, c *principal.Caller, prefix string, 
 		return fsm.ImportTask{}, err
 	}
 	if size == 0 {
-		return fsm.ImportTask{}, base.Bad("InvalidParameter", "The object %s of bucket %s is empty.", key, bucket)
+		return fsm.ImportTask{}, base.Bad("InvalidParameter", "The object %s in bucket %s is empty.", key, bucket)
 	}
 	id, err := m.NewID(prefix)
 	return fsm.ImportTask{
@@ -135,7 +135,7 @@ func (m *Manager) start(ctx context.Context, c *principal.Caller, task fsm.Impor
 		return &fsm.PutImportTask{Task: task, Once: once}, operation.DryRun(dry)
 	})
 	if err == nil {
-		m.Changed(ctx, c, "import begun", "task", task.ID, "bucket", task.Bucket, "key", task.Key)
+		m.Changed(ctx, c, "import started", "task", task.ID, "bucket", task.Bucket, "key", task.Key)
 	}
 	return task, err
 }
@@ -147,11 +147,12 @@ func (m *Manager) ImportImage(ctx context.Context, c *principal.Caller, in *ec2.
 		return nil, err
 	}
 	if len(in.DiskContainers) != 1 {
-		return nil, base.Bad("InvalidParameter", "An import takes one disk container, not %d.", len(in.DiskContainers))
+		return nil, base.Bad("InvalidParameter", "An import requires exactly one disk container, not %d.",
+			len(in.DiskContainers))
 	}
 	d := in.DiskContainers[0]
 	if d.SnapshotId != nil {
-		return nil, base.Bad(base.CodeUnsupported, "An image of a snapshot is made by RegisterImage.")
+		return nil, base.Bad(base.CodeUnsupported, "Use RegisterImage to create an image from a snapshot.")
 	}
 	if p := aws.ToString(in.Platform); p != "" && !strings.EqualFold(p, "linux") {
 		return nil, base.Bad(base.CodeUnsupported, "The platform '%s' is not supported.", p)

@@ -37,7 +37,7 @@ const (
 )
 
 // errNotOwner means that a task was cancelled or taken over.
-var errNotOwner = errors.New("the import is no longer this node's to carry out")
+var errNotOwner = errors.New("the import is no longer assigned to this node")
 
 // nextImport returns the oldest import for which this node is responsible, and claims it from a lost node.
 func (m *Manager) nextImport(ctx context.Context, lost downSince) (next fsm.ImportTask, ok bool) {
@@ -55,7 +55,7 @@ func (m *Manager) nextImport(ctx context.Context, lost downSince) (next fsm.Impo
 	}
 	if err != nil {
 		if ctx.Err() == nil && !errors.Is(err, errNotOwner) {
-			m.Log.ErrorContext(ctx, "imports cannot be looked up", "err", err)
+			m.Log.ErrorContext(ctx, "cannot list import tasks", "err", err)
 		}
 		return next, false
 	}
@@ -89,7 +89,7 @@ func (m *Manager) runImport(ctx context.Context, task fsm.ImportTask, dir string
 	log := m.Log.With("task", task.ID)
 	err := supervise.Guard(ctx, "ec2-imports", func() error { return m.importDisks(ctx, &task, dir) })
 	if gone := os.RemoveAll(dir); gone != nil {
-		log.ErrorContext(ctx, "an import's files are not removed", "dir", dir, "err", gone)
+		log.ErrorContext(ctx, "cannot remove import files", "dir", dir, "err", gone)
 	}
 	switch {
 	case err == nil:
@@ -99,19 +99,19 @@ func (m *Manager) runImport(ctx context.Context, task fsm.ImportTask, dir string
 		return
 	}
 	if errors.Is(err, errNotOwner) && m.takenOver(task) {
-		log.InfoContext(ctx, "import given up: another node carries it out")
+		log.InfoContext(ctx, "import stopped: another node has taken it over")
 		return
 	}
 	if drop := m.deleteSnapshots(ctx, task); drop != nil {
-		log.ErrorContext(ctx, "an import's snapshot is not removed", "snapshot", task.Snapshot, "err", drop)
+		log.ErrorContext(ctx, "cannot delete the snapshot of an import", "snapshot", task.Snapshot, "err", drop)
 	}
 	if errors.Is(err, errNotOwner) {
-		log.InfoContext(ctx, "import given up: it was cancelled")
+		log.InfoContext(ctx, "import stopped: it was cancelled")
 		return
 	}
 	log.WarnContext(ctx, "import failed", "err", err)
 	if recordErr := m.record(ctx, &task, func(t *fsm.ImportTask) { t.Status, t.Message = importDeleted, failureMessage(err) }); recordErr != nil && !errors.Is(recordErr, errNotOwner) {
-		log.ErrorContext(ctx, "an import's failure is not recorded; it begins again", "err", recordErr)
+		log.ErrorContext(ctx, "cannot record import failure; the task will restart", "err", recordErr)
 	}
 }
 
@@ -277,7 +277,7 @@ func (m *Manager) copyObject(ctx context.Context, task *fsm.ImportTask, body io.
 		err = nil
 	}
 	if err == nil && done != size {
-		err = fmt.Errorf("the object has %d bytes, %d came", size, done)
+		err = fmt.Errorf("the object is %d bytes, but %d were received", size, done)
 	}
 	return errors.Join(err, f.Close())
 }
@@ -347,7 +347,8 @@ func (m *Manager) newDisk(ctx context.Context, task *fsm.ImportTask, f *os.File)
 	}
 	gib := max(1, (st.Size()+1<<30-1)>>30)
 	if largest, _ := blockdevice.TypeNamed("gp3"); gib > largest.Most {
-		return newDisk{}, clientError{fmt.Errorf("the disk has %d GiB, a volume at most %d", gib, largest.Most)}
+		return newDisk{}, clientError{fmt.Errorf("the disk is %d GiB, but volumes are limited to %d GiB",
+			gib, largest.Most)}
 	}
 	spec := base.SnapshotSpec{Description: cmp.Or(task.Description, "Created by AWS-VMImport service for "+task.ID), Size: gib}
 	cmd, err := m.cfg.PrepareSnapshot(ctx, task.Account, spec)
@@ -362,7 +363,7 @@ func detectBootMode(disk io.ReaderAt) (string, error) {
 	}
 	bios, err := gpt.HasBootRecord(disk)
 	if err == nil && !bios {
-		err = clientError{errors.New("the disk has neither an EFI system partition nor a boot record: no machine can boot it")}
+		err = clientError{errors.New("the disk has neither an EFI system partition nor a boot record, so it is not bootable")}
 	}
 	return base.BootBIOS, err
 }

@@ -40,7 +40,7 @@ type Query struct {
 }
 
 // ErrNoInterface is a machine, or a choice, without an interface that can multicast.
-var ErrNoInterface = errors.New("no network interface to ask on by multicast")
+var ErrNoInterface = errors.New("no network interface supports multicast discovery")
 
 // Find asks on the chosen interfaces, by IPv4 and IPv6, and returns who answered and where it asked. IPv4
 // works only where the machine has a route for 224.0.0.0/4 (a default route is one), IPv6 without any.
@@ -153,13 +153,13 @@ func Announce(ctx context.Context, self Found, log *slog.Logger) error {
 	}
 	interfaces, err := choose("")
 	if err != nil {
-		log.Info("this node cannot be found by multicast: joiners need --host", "err", err)
+		log.Info("multicast discovery is unavailable: joining nodes must specify --host", "err", err)
 	}
 	var servers []*mdns.Server
 	for _, ifc := range interfaces {
 		s, err := mdns.NewServer(&mdns.Config{Zone: zone, Iface: &ifc, Logger: quiet(log)})
 		if err != nil {
-			log.Info("this node cannot be found by multicast on an interface", "interface", ifc.Name, "err", err)
+			log.Info("multicast discovery is unavailable on an interface", "interface", ifc.Name, "err", err)
 			continue
 		}
 		servers = append(servers, s)

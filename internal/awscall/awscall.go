@@ -80,7 +80,7 @@ func New(cfg Config, clock func() time.Time) (*Client, error) {
 		cfg.Endpoint = "http://node/aws"
 	}
 	if u, err := url.Parse(cfg.Endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("the endpoint %q is no http or https URL", cfg.Endpoint)
+		return nil, fmt.Errorf("the endpoint %q is not an http or https URL", cfg.Endpoint)
 	}
 	if cfg.CAFile != "" {
 		pem, err := textfile.Read(cfg.CAFile)
@@ -89,7 +89,7 @@ func New(cfg Config, clock func() time.Time) (*Client, error) {
 		}
 		roots := x509.NewCertPool()
 		if !roots.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("CA bundle %s holds no certificate", cfg.CAFile)
+			return nil, fmt.Errorf("CA bundle %s contains no certificate", cfg.CAFile)
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	}
@@ -107,7 +107,7 @@ func (c *Client) Query(ctx context.Context, service, version, action string, par
 	answer, err := c.send(ctx, Request{Service: service, Method: http.MethodPost, Path: "/", Header: header, Body: []byte(form.Encode())})
 	if err == nil && out != nil {
 		if err = xml.Unmarshal(answer, out); err != nil {
-			err = fmt.Errorf("%s: the answer cannot be read: %w", action, err)
+			err = fmt.Errorf("%s: the response cannot be read: %w", action, err)
 		}
 	}
 	return err
@@ -118,7 +118,7 @@ func (c *Client) JSON(ctx context.Context, r Request, out any) error {
 	answer, err := c.send(ctx, r)
 	if err == nil && out != nil {
 		if err = json.Unmarshal(answer, out); err != nil {
-			err = fmt.Errorf("%s %s: the answer cannot be read: %w", r.Method, r.Path, err)
+			err = fmt.Errorf("%s %s: the response cannot be read: %w", r.Method, r.Path, err)
 		}
 	}
 	return err
@@ -129,7 +129,7 @@ func (c *Client) XML(ctx context.Context, r Request, out any) error {
 	answer, err := c.Raw(ctx, r)
 	if err == nil && out != nil {
 		if err = xml.Unmarshal(answer, out); err != nil {
-			err = fmt.Errorf("%s %s: the answer cannot be read: %w", r.Method, r.Path, err)
+			err = fmt.Errorf("%s %s: the response cannot be read: %w", r.Method, r.Path, err)
 		}
 	}
 	return err

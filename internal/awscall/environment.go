@@ -14,7 +14,7 @@ import (
 )
 
 // ErrNoKeys means that the environment has no AWS keys.
-var ErrNoKeys = errors.New("the environment names no AWS keys")
+var ErrNoKeys = errors.New("no AWS credentials found in the environment")
 
 // FromEnvironment reads the same settings as AWS's tools: AWS_ACCESS_KEY_ID and similar variables, or the profile
 // AWS_PROFILE of the shared files, and AWS_ENDPOINT_URL, AWS_REGION, AWS_CA_BUNDLE. home is the home directory.

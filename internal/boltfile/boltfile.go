@@ -15,7 +15,7 @@ import (
 
 // Errors for a file that cannot be trusted.
 var (
-	ErrTruncated = errors.New("the file is shorter than it says")
+	ErrTruncated = errors.New("the file is truncated")
 	ErrCorrupt   = errors.New("the file is corrupt")
 )
 
@@ -186,7 +186,7 @@ func (c *check) tree(id uint64, in keyRange, depth int, visit visitElement) erro
 // page reads a page with one system call, unless it has overflow pages.
 func (c *check) page(id uint64, depth int) ([]byte, error) {
 	if id < 2 || id >= c.high || depth > maxDepth {
-		return nil, corruptf("page %d of %d cannot stand here", id, c.high)
+		return nil, corruptf("page %d of %d is out of range", id, c.high)
 	}
 	page := c.room()
 	if _, err := c.f.ReadAt(page, int64(id)*c.pageSize); err != nil {
@@ -204,7 +204,7 @@ func (c *check) page(id uint64, depth int) ([]byte, error) {
 	}
 	for i := id; i <= id+overflow; i++ {
 		if c.seen.has(i) {
-			return nil, corruptf("page %d stands twice", i)
+			return nil, corruptf("page %d is referenced twice", i)
 		}
 		c.seen.add(i)
 	}
@@ -236,7 +236,7 @@ func (c *check) leaf(page []byte, in keyRange, visit visitElement) error {
 	for i := range count {
 		at := pageHeader + i*pageElement
 		if at+pageElement > len(page) {
-			return corruptf("a leaf of too many elements")
+			return corruptf("a leaf with too many elements")
 		}
 		e := page[at:]
 		flags, pos := binary.NativeEndian.Uint32(e), uint64(binary.NativeEndian.Uint32(e[4:]))

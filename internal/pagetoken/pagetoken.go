@@ -19,7 +19,7 @@ type Sealer interface {
 }
 
 // ErrInvalid means that a token was not issued by this cluster, or not for this request.
-var ErrInvalid = errors.New("page token is not one of this request")
+var ErrInvalid = errors.New("page token does not match this request")
 
 // text encodes tokens as letters and digits only. They need no escaping in a URL and match every pattern that AWS's
 // models have for tokens.
@@ -31,7 +31,7 @@ var text = base32.StdEncoding.WithPadding(base32.NoPadding)
 func Seal(s Sealer, bound []string, after string) (string, error) {
 	sealed, err := s.Seal([]byte(after), context(bound))
 	if err != nil {
-		return "", fmt.Errorf("make a page token: %w", err)
+		return "", fmt.Errorf("create a page token: %w", err)
 	}
 	return text.EncodeToString(sealed), nil
 }

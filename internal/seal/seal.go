@@ -19,7 +19,7 @@ import (
 const KeySize = 32
 
 // ErrSealed means that a sealed value does not open: it has another key or another record, or was altered.
-var ErrSealed = errors.New("sealed value does not open under this key and for this record")
+var ErrSealed = errors.New("cannot decrypt sealed value: wrong key or record")
 
 // A sealed value is: 1 byte version | 12 bytes nonce | ciphertext | 16 bytes tag. The tag also authenticates the
 // version byte and the context (NIST SP 800-38D). Nonces are random, so one key is safe for 2^32 values.
@@ -53,7 +53,7 @@ func New(keys []byte, random io.Reader) (*Box, error) {
 // SetKeys replaces the keys.
 func (b *Box) SetKeys(keys []byte) error {
 	if len(keys) == 0 || len(keys)%KeySize != 0 {
-		return fmt.Errorf("seal key of %d bytes, not %d", len(keys), KeySize)
+		return fmt.Errorf("seal key is %d bytes, expected %d", len(keys), KeySize)
 	}
 	next := &ring{keys: bytes.Clone(keys)}
 	for key := range slices.Chunk(next.keys, KeySize) {
@@ -94,7 +94,7 @@ func (b *Box) Seal(plain []byte, context string) ([]byte, error) {
 	_, err := io.ReadFull(b.random, out[1:])
 	b.mu.Unlock()
 	if err != nil {
-		return nil, fmt.Errorf("draw a nonce: %w", err)
+		return nil, fmt.Errorf("generate a nonce: %w", err)
 	}
 	return b.ring.Load().aeads[0].Seal(out, out[1:], plain, associated(context)), nil
 }

@@ -35,7 +35,7 @@ func (t transport) CloseIdleConnections() {
 	}
 }
 
-var errBroken = errors.New("the answer was broken off")
+var errBroken = errors.New("the response was interrupted")
 
 // Handler continues the traces of other nodes' requests.
 func (r *Recorder) Handler(next http.Handler) http.Handler {

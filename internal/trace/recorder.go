@@ -164,7 +164,7 @@ func (r *Recorder) send(ctx context.Context, client *http.Client, spans []ended)
 		return err
 	}
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("it answers %s", resp.Status)
+		return fmt.Errorf("it returned %s", resp.Status)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ const (
 )
 
 // ErrDictionary means that a store is compressed with a dictionary that was not given.
-var ErrDictionary = errors.New("the store is compressed with a dictionary that is not here")
+var ErrDictionary = errors.New("the store is compressed with a dictionary that is not installed")
 
 // DictionaryFile is where an operator can put EC2's dictionary on a host without the package python3-virt-firmware, which has it as dict.v0.
 const DictionaryFile = "/usr/local/share/hive/dict.v0"
@@ -106,9 +106,9 @@ func Decode(store, dictionary []byte) ([]Variable, error) {
 		key := string(v.Vendor[:]) + v.Name
 		switch {
 		case r.short:
-			return nil, fmt.Errorf("%w: it ends within a variable", ErrFormat)
+			return nil, fmt.Errorf("%w: it is truncated within a variable", ErrFormat)
 		case v.Name == "" || !utf8.ValidString(v.Name) || strings.Contains(v.Name, "\x00") || seen[key]:
-			return nil, fmt.Errorf("%w: a variable has no name, an invalid one, or that of another", ErrFormat)
+			return nil, fmt.Errorf("%w: a variable has a missing, invalid or duplicate name", ErrFormat)
 		case v.Attributes&nonVolatile != 0 && len(v.Data) > 0: // to UEFI, a variable without data is none
 			vars = append(vars, v)
 		}
@@ -118,7 +118,7 @@ func Decode(store, dictionary []byte) ([]Variable, error) {
 		return nil, fmt.Errorf("%w: it is empty", ErrFormat)
 	}
 	if size := len(records(vars)); size > Room {
-		return nil, fmt.Errorf("%w: its variables take %d KiB, and the firmware has room for %d", ErrFormat, size>>10, Room>>10)
+		return nil, fmt.Errorf("%w: its variables require %d KiB, but the firmware's capacity is %d KiB", ErrFormat, size>>10, Room>>10)
 	}
 	return vars, nil
 }
@@ -129,7 +129,7 @@ func unpack(store, dictionary []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: it does not begin with %s", ErrFormat, magic)
 	}
 	if sum := r.number(4); r.short || uint32(sum) != checksum(r.rest) {
-		return nil, fmt.Errorf("%w: its checksum is wrong, so a part may be missing", ErrFormat)
+		return nil, fmt.Errorf("%w: its checksum does not match, so it may be incomplete", ErrFormat)
 	}
 	if version := r.number(4); version != 0 {
 		return nil, fmt.Errorf("%w: its version is %d, not 0", ErrFormat, version)
@@ -146,7 +146,7 @@ func unpack(store, dictionary []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
 	}
 	if len(plain) > maxUnpacked {
-		return nil, fmt.Errorf("%w: it unpacks to more than %d KiB", ErrFormat, maxUnpacked>>10)
+		return nil, fmt.Errorf("%w: it decompresses to more than %d KiB", ErrFormat, maxUnpacked>>10)
 	}
 	return plain, nil
 }

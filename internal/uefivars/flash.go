@@ -44,14 +44,14 @@ const Room = 192 << 10
 // area returns the part of flash memory that has the records, and whether they are of the signed kind.
 func area(flash []byte) (records []byte, signed bool, err error) {
 	if len(flash) < 50 || string(flash[40:44]) != "_FVH" {
-		return nil, false, fmt.Errorf("%w: it is no firmware volume", ErrFormat)
+		return nil, false, fmt.Errorf("%w: it is not a firmware volume", ErrFormat)
 	}
 	r := reader{rest: flash}
 	r.bytes(uint64(binary.LittleEndian.Uint16(flash[48:])))
 	kind, size := string(r.bytes(16)), r.number(4)
 	r.bytes(8)
 	if records = r.bytes(size - storeHeader); r.short || kind != signedKind && kind != plainKind {
-		return nil, false, fmt.Errorf("%w: the firmware volume has none", ErrFormat)
+		return nil, false, fmt.Errorf("%w: the firmware volume has no variable store", ErrFormat)
 	}
 	return records, kind == signedKind, nil
 }
@@ -111,7 +111,7 @@ func ToFlash(form []byte, vars []Variable) ([]byte, error) {
 	}
 	all := records(vars)
 	if !signed || len(all) > len(room) {
-		return nil, fmt.Errorf("%w: the firmware has no room for %d KiB of signed variables", ErrFormat, len(all)>>10)
+		return nil, fmt.Errorf("%w: the firmware has no space for %d KiB of signed variables", ErrFormat, len(all)>>10)
 	}
 	copy(room[copy(room, all):], bytes.Repeat([]byte{0xff}, len(room)))
 	return flash, nil

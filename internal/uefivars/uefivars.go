@@ -9,7 +9,7 @@ import (
 )
 
 // ErrFormat means that bytes are not a store of variables, or not one that fits. The text says why.
-var ErrFormat = errors.New("no valid store of UEFI variables")
+var ErrFormat = errors.New("invalid UEFI variable store")
 
 // GUID is in UEFI's order of bytes.
 type GUID [16]byte

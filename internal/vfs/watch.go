@@ -9,7 +9,7 @@ import (
 )
 
 // ErrHangs means that the disk does not respond: no operation on it has finished for a while.
-var ErrHangs = errors.New("disk does not answer")
+var ErrHangs = errors.New("disk is not responding")
 
 // Watch is an FS that wraps another one and detects when it stops responding. A call that hangs in the kernel cannot be
 // cancelled. But Do returns without it, and Err lets callers avoid new calls. A slow disk does not count as hanging:

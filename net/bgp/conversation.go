@@ -86,7 +86,7 @@ func (c *conversation) open() error {
 	}
 	theirs, ok := answer.Body.(*bgp.BGPOpen)
 	if !ok {
-		return fmt.Errorf("the peer begins with a message of type %d", answer.Header.Type)
+		return fmt.Errorf("expected OPEN from the peer, got message type %d", answer.Header.Type)
 	}
 	if err := c.judge(theirs); err != nil {
 		return err
@@ -95,7 +95,7 @@ func (c *conversation) open() error {
 		return err
 	}
 	if answer, err = c.read(); err == nil && answer.Header.Type != bgp.BGP_MSG_KEEPALIVE {
-		err = fmt.Errorf("the peer confirms with a message of type %d", answer.Header.Type)
+		err = fmt.Errorf("expected KEEPALIVE from the peer, got message type %d", answer.Header.Type)
 	}
 	return errors.Join(err, c.conn.SetDeadline(time.Time{}))
 }
@@ -121,11 +121,11 @@ func (c *conversation) judge(o *bgp.BGPOpen) error {
 	code := uint8(bgp.BGP_ERROR_SUB_UNSUPPORTED_CAPABILITY)
 	switch {
 	case asn != c.peer.ASN:
-		code, err = bgp.BGP_ERROR_SUB_BAD_PEER_AS, fmt.Errorf("the peer has the ASN %d, not %d", asn, c.peer.ASN)
+		code, err = bgp.BGP_ERROR_SUB_BAD_PEER_AS, fmt.Errorf("the peer has ASN %d, expected %d", asn, c.peer.ASN)
 	case !wide:
-		err = errors.New("the peer does not know ASNs with 4 bytes")
+		err = errors.New("the peer does not support 4-byte ASNs")
 	case !takes:
-		err = fmt.Errorf("the peer takes no routes of the family %s", c.family())
+		err = fmt.Errorf("the peer does not support the address family %s", c.family())
 	}
 	if err != nil {
 		return errors.Join(err, c.send(bgp.NewBGPNotificationMessage(bgp.BGP_ERROR_OPEN_MESSAGE_ERROR, code, nil)))
@@ -179,7 +179,7 @@ func (c *conversation) announce(ctx context.Context) error {
 	}
 }
 
-var errSilent = errors.New("the peer was silent")
+var errSilent = errors.New("no message from the peer")
 
 // listen reads until the connection ends. It ignores routes. again gets a value when the peer wants all of ours once more.
 func (c *conversation) listen(again chan<- struct{}) error {
@@ -228,7 +228,7 @@ func (c *conversation) read() (*bgp.BGPMessage, error) {
 		return nil, err
 	}
 	if n, ok := m.Body.(*bgp.BGPNotification); ok {
-		return nil, fmt.Errorf("the peer ends the session: %s", bgp.NewNotificationErrorCode(n.ErrorCode, n.ErrorSubcode))
+		return nil, fmt.Errorf("the peer closed the session: %s", bgp.NewNotificationErrorCode(n.ErrorCode, n.ErrorSubcode))
 	}
 	return m, nil
 }

@@ -109,7 +109,7 @@ func Dial(ctx context.Context, p Peer) (net.Conn, error) {
 // sign has the kernel sign each segment with the password.
 func sign(fd int, p Peer) error {
 	if len(p.Password) > maxPassword {
-		return fmt.Errorf("the password has more than %d bytes", maxPassword)
+		return fmt.Errorf("the password is longer than %d bytes", maxPassword)
 	}
 	key := unix.TCPMD5Sig{Keylen: uint16(len(p.Password))}
 	copy(key.Key[:], p.Password)
@@ -122,7 +122,7 @@ func sign(fd int, p Peer) error {
 		copy(key.Addr.Data[2:], p.Address.AsSlice())
 	}
 	if err := unix.SetsockoptTCPMD5Sig(fd, unix.IPPROTO_TCP, unix.TCP_MD5SIG, &key); err != nil {
-		return fmt.Errorf("TCP MD5, which the password needs: %w", err)
+		return fmt.Errorf("enable TCP MD5 authentication: %w", err)
 	}
 	return nil
 }

@@ -193,7 +193,7 @@ func (s *Speaker) up(x *Session) {
 	s.mu.Lock()
 	x.Up, x.Since, x.Problem = true, s.cfg.Clock(), ""
 	s.mu.Unlock()
-	s.cfg.Log.Info("a BGP session is up", "peer", x.Address, "asn", x.ASN)
+	s.cfg.Log.Info("BGP session is up", "peer", x.Address, "asn", x.ASN)
 }
 
 // down records why a session is not up, and tells whether it was.
@@ -206,7 +206,7 @@ func (s *Speaker) down(x *Session, why error) (was bool) {
 	}
 	s.mu.Unlock()
 	if !told {
-		s.cfg.Log.Warn("a BGP session is not up", "peer", x.Address, "asn", x.ASN, "err", why)
+		s.cfg.Log.Warn("BGP session is down", "peer", x.Address, "asn", x.ASN, "err", why)
 	}
 	return was
 }

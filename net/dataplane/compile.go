@@ -112,7 +112,7 @@ func vniBytes(s string) ([]byte, error) {
 
 func linkName(s string) ([]byte, error) {
 	if len(s) >= unix.IFNAMSIZ {
-		return nil, fmt.Errorf("a link's name has at most %d bytes", unix.IFNAMSIZ-1)
+		return nil, fmt.Errorf("link names are limited to %d bytes", unix.IFNAMSIZ-1)
 	}
 	return append([]byte(s), make([]byte, unix.IFNAMSIZ-len(s))...), nil
 }
@@ -142,7 +142,7 @@ func version(s string) ([]byte, error) {
 	case "ipv6":
 		return []byte{unix.NFPROTO_IPV6}, nil
 	}
-	return nil, fmt.Errorf("not a version of IP")
+	return nil, fmt.Errorf("invalid IP version")
 }
 
 func protocol(s string) ([]byte, error) {
@@ -280,7 +280,7 @@ func compileMatch(m vpc.Match, vmap bool, sets map[string]*nftables.Set) ([]expr
 	for _, name := range m.Fields {
 		f, ok := fields[name]
 		if !ok {
-			return nil, fmt.Errorf("field %q is not known", name)
+			return nil, fmt.Errorf("unknown field %q", name)
 		}
 		if f.only != 0 {
 			out = append(out, &expr.Meta{Key: expr.MetaKeyNFPROTO, Register: register},
@@ -304,7 +304,7 @@ func compileMatch(m vpc.Match, vmap bool, sets map[string]*nftables.Set) ([]expr
 	}
 	set := sets[m.Set]
 	if set == nil {
-		return nil, fmt.Errorf("set %q is not known", m.Set)
+		return nil, fmt.Errorf("unknown set %q", m.Set)
 	}
 	look := &expr.Lookup{SourceRegister: firstRegister, SetName: set.Name, SetID: set.ID}
 	if vmap && set.IsMap {
@@ -374,7 +374,7 @@ func compileState(list string) ([]expr.Any, error) {
 		case "invalid":
 			mask |= expr.CtStateBitINVALID
 		default:
-			return nil, fmt.Errorf("ct state %q is not known", name)
+			return nil, fmt.Errorf("unknown ct state %q", name)
 		}
 	}
 	return []expr.Any{
@@ -397,5 +397,5 @@ func verdict(v vpc.Verdict) (*expr.Verdict, error) {
 	case "goto":
 		return &expr.Verdict{Kind: expr.VerdictGoto, Chain: chain}, nil
 	}
-	return nil, fmt.Errorf("verdict %q is not known", v)
+	return nil, fmt.Errorf("unknown verdict %q", v)
 }

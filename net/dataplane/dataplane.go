@@ -36,7 +36,7 @@ var (
 	ErrNotHere = errors.New("not on this node")
 	ErrConfig  = errors.New("configuration")
 
-	errNotYet = errors.New("the cluster's records are not here yet")
+	errNotYet = errors.New("the cluster state is not available yet")
 )
 
 // Group gives access to the records of the control Raft group.
@@ -165,7 +165,7 @@ func (d *Dataplane) Run(ctx context.Context) error {
 		changed := d.cfg.Control.Changed(vpc.Tables()...)
 		err := supervise.Guard(ctx, worker, func() error { return d.reconcile(look) })
 		if text := fmt.Sprint(err); err != nil && !errors.Is(err, errNotYet) && text != said {
-			d.cfg.Log.Error("the network is not as wanted", "error", err)
+			d.cfg.Log.Error("cannot reconcile the network", "error", err)
 			said = text
 		} else if err == nil {
 			said = ""
@@ -259,7 +259,7 @@ func (d *Dataplane) reconcile(look bool) error {
 		if !names[s.name] {
 			errs = append(errs, d.remove(s))
 			delete(d.spaces, id)
-			d.cfg.Log.Info("a VPC is not on this node any more", "vpc", id, "namespace", s.name)
+			d.cfg.Log.Info("VPC removed from this node", "vpc", id, "namespace", s.name)
 			continue
 		}
 		errs = append(errs, s.endConnections())
@@ -310,7 +310,7 @@ func (d *Dataplane) spaceOf(id fsm.VPCID) (*space, error) {
 	}
 	s.peer, s.socket = d.spaceOf, d.tunnelHome
 	d.spaces[id] = s
-	d.cfg.Log.Info("a VPC is on this node", "vpc", id, "namespace", s.name)
+	d.cfg.Log.Info("VPC added to this node", "vpc", id, "namespace", s.name)
 	return s, nil
 }
 

@@ -18,7 +18,7 @@ import (
 func (s *space) endConnections() error {
 	if len(s.want.Endings) > 0 && !reflect.DeepEqual(s.ended, s.want.Endings) {
 		if err := s.end(s.want.Endings); err != nil {
-			return fmt.Errorf("%s: end connections of load balancers: %w", s.id, err)
+			return fmt.Errorf("%s: close load balancer connections: %w", s.id, err)
 		}
 	}
 	s.ended = s.want.Endings

@@ -110,11 +110,11 @@ func TestWhatComesInPassesTheInterfaceOfTheGatewaysRouteTable(t *testing.T) {
 				trace, err = vpc.Trace(v, fsm.TraceQuestion{From: "internet", To: public, Protocol: "tcp", Port: 7}, vpc.Ground{Underlay: nodes[0].cfg.Underlay()})
 				return err
 			}))
-			if last := trace.Steps[len(trace.Steps)-1]; !trace.Passes || last.ID != string(box.Interface()) || !strings.Contains(last.Text, "passes it on") {
+			if last := trace.Steps[len(trace.Steps)-1]; !trace.Passes || last.ID != string(box.Interface()) || !strings.Contains(last.Text, "forwarding depends on") {
 				t.Errorf("%s: the trace is %+v", when, trace)
 			}
 			anySource(w, box.Guest, false)
-			reached(when+", to a box whose check is on", false)
+			reached(when+", to a box whose check is enabled", false)
 		}
 	}
 	w.Decide(func(d *fsm.Draft) {

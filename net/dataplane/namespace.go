@@ -92,7 +92,7 @@ func makeNamespace() (ns netns.NsHandle, err error) {
 		made <- err
 	}()
 	if err := <-made; err != nil {
-		return netns.None(), fmt.Errorf("make a network namespace: %w", err)
+		return netns.None(), fmt.Errorf("create network namespace: %w", err)
 	}
 	return ns, nil
 }

@@ -243,7 +243,7 @@ func elementsOf(s vpc.Set) ([]nftables.SetElement, error) {
 		for i, k := range s.Key {
 			value, err := fields[k].parse(e.Key[i])
 			if err != nil {
-				return nil, fmt.Errorf("set %s: %q is no %s: %w", s.Name, e.Key[i], k, err)
+				return nil, fmt.Errorf("set %s: %q is not a valid %s: %w", s.Name, e.Key[i], k, err)
 			}
 			if len(s.Key) > 1 {
 				value = pad(value)

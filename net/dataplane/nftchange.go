@@ -43,7 +43,7 @@ func (f *firewall) generation() (uint32, error) {
 			}
 		}
 	}
-	return 0, fmt.Errorf("the kernel tells no generation of the nft rules")
+	return 0, fmt.Errorf("the kernel did not report the nft ruleset generation")
 }
 
 // change sends the differences between two rulesets in one transaction. It returns false, and sends nothing, if the kernel cannot change

@@ -15,7 +15,7 @@ func rangeElements(s vpc.Set) ([]nftables.SetElement, error) {
 	for _, e := range s.Elements {
 		p, err := netip.ParsePrefix(e.Key[0])
 		if err != nil || p.Addr().BitLen() != int(8*fields[s.Key[0]].set.Bytes) {
-			return nil, fmt.Errorf("set %s: %q is no range of %s", s.Name, e.Key[0], s.Key[0])
+			return nil, fmt.Errorf("set %s: %q is not a range of %s", s.Name, e.Key[0], s.Key[0])
 		}
 		out = append(out, nftables.SetElement{Key: p.Masked().Addr().AsSlice()})
 		if end := behind(p); end.IsValid() { // a range that nothing is behind has no end

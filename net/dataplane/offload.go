@@ -29,7 +29,7 @@ func withoutOffload(name string) error {
 	_, _, failed := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), unix.SIOCETHTOOL, uintptr(unsafe.Pointer(&request)))
 	runtime.KeepAlive(value)
 	if failed != 0 {
-		return fmt.Errorf("checksums of link %s: %w", name, failed)
+		return fmt.Errorf("checksum offload of link %s: %w", name, failed)
 	}
 	return nil
 }

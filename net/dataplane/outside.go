@@ -45,7 +45,7 @@ func (s *space) applyOutside(want vpc.Space) error {
 	}
 	far, err := s.home.LinkByIndex(have.Attrs().ParentIndex)
 	if err != nil {
-		return errors.Join(fmt.Errorf("the host's end of %s: %w", vpc.OutsideName(), err), s.nl.LinkDel(have)) // it is made again
+		return errors.Join(fmt.Errorf("host side of %s: %w", vpc.OutsideName(), err), s.nl.LinkDel(have)) // it is made again
 	}
 	address, err := outsideAddress(far.Attrs().Name)
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *space) applyHostAddress(l netlink.Link) error {
 func outsideAddress(link string) (netip.Addr, error) {
 	n, err := strconv.ParseUint(strings.TrimPrefix(link, vpc.HostLinks), 16, 16)
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("link %s is not one to a namespace", link)
+		return netip.Addr{}, fmt.Errorf("link %s is not connected to a namespace", link)
 	}
 	base := binary.BigEndian.Uint32(vpc.OutsideRange.Addr().AsSlice())
 	var raw [4]byte

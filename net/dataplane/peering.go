@@ -66,7 +66,7 @@ func (s *space) makePeer(p vpc.Peer) (netlink.Link, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("make link %s to %s: %w", p.Link, p.VPC, err)
+		return nil, fmt.Errorf("create link %s to %s: %w", p.Link, p.VPC, err)
 	}
 	return s.nl.LinkByName(p.Link)
 }

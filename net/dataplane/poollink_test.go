@@ -63,7 +63,7 @@ func TestANodeAnswersOnTheInterfaceOfThePoolOnly(t *testing.T) {
 	want, err := n.wanted()
 	err = errors.Join(err, n.applyHost(want, true))
 	n.mu.Unlock()
-	if err == nil || !strings.Contains(err.Error(), "nobody answers for "+public+": its pool is for the interface dmz0") {
+	if err == nil || !strings.Contains(err.Error(), public+" is unreachable: its address pool uses interface dmz0") {
 		t.Errorf("the node does not say what is missing: %v", err)
 	}
 	if out, err := run(n.from, "ip link set dmz0 up"); err != nil {

@@ -27,21 +27,21 @@ func Possible() error {
 
 func probe() error {
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-		return fmt.Errorf("a network namespace cannot be made (root or CAP_SYS_ADMIN is needed): %w", err)
+		return fmt.Errorf("cannot create a network namespace (requires root or CAP_SYS_ADMIN): %w", err)
 	}
 	ns, err := netns.Get()
 	if err != nil {
-		return fmt.Errorf("a network namespace cannot be opened: %w", err)
+		return fmt.Errorf("cannot open a network namespace: %w", err)
 	}
 	defer ns.Close()
 	if err := unix.Access(runParent, unix.W_OK); err != nil {
-		return fmt.Errorf("namespaces cannot be named below %s: %w", runParent, err)
+		return fmt.Errorf("cannot create named namespaces in %s: %w", runParent, err)
 	}
 	if err := setSysctls(append(sixSysctls(false), sysctls...)); err != nil {
-		return fmt.Errorf("a network namespace cannot be set up (is /proc/sys writable?): %w", err)
+		return fmt.Errorf("cannot configure a network namespace (is /proc/sys writable?): %w", err)
 	}
 	if err := makeTap("tap0", tapFlags); err != nil {
-		return fmt.Errorf("taps cannot be made (the tun module and /dev/net/tun are needed): %w", err)
+		return fmt.Errorf("cannot create tap devices (requires the tun module and /dev/net/tun): %w", err)
 	}
 	nl, err := netlink.NewHandleAt(ns, unix.NETLINK_ROUTE)
 	if err != nil {
@@ -52,21 +52,21 @@ func probe() error {
 	attrs.Name = vpc.TunnelName()
 	err = nl.LinkAdd(&netlink.Vxlan{LinkAttrs: attrs, VxlanId: 1, SrcAddr: net.IPv4(127, 0, 0, 1), Port: 4789})
 	if err != nil {
-		return fmt.Errorf("tunnels cannot be made (the vxlan module is needed): %w", err)
+		return fmt.Errorf("cannot create tunnels (requires the vxlan module): %w", err)
 	}
 	fw, err := openFirewall(ns, tableName)
 	if err == nil {
 		err = fw.apply(vpc.EmptyRules())
 	}
 	if err != nil {
-		return fmt.Errorf("rules cannot be made (nftables with the families inet and arp and connection tracking are needed): %w", err)
+		return fmt.Errorf("cannot create firewall rules (requires the nftables inet and arp families and connection tracking): %w", err)
 	}
 	if err := fw.apply(vpc.WithBorder(vpc.EmptyRules(), defaultConntrack)); err != nil {
-		return fmt.Errorf("connections cannot be limited (the nft_connlimit module is needed): %w", err)
+		return fmt.Errorf("cannot limit connections (requires the nft_connlimit module): %w", err)
 	}
 	uplink := vpc.UplinkRules(vpc.Host{}, []vpc.Device{{Name: "tap0"}})
 	if err := errors.Join(fw.remove("inet"), fw.apply(uplink)); err != nil {
-		return fmt.Errorf("ingress rules cannot be created (Linux 5.10 and nftables' netdev family are needed): %w", err)
+		return fmt.Errorf("cannot create ingress rules (requires Linux 5.10 and the nftables netdev family): %w", err)
 	}
 	drop := []error{fw.remove("netdev"), fw.remove("inet")}
 	for _, name := range []string{"tap0", vpc.TunnelName()} {

@@ -143,7 +143,7 @@ func (d *Dataplane) answer(addresses []netip.Addr, links []netlink.Link, want vp
 				err = inside(d.ns, func() error { return announce(l, a) })
 			}
 			if err != nil {
-				errs = append(errs, fmt.Errorf("answer for %s on %s: %w", a, l.Attrs().Name, err))
+				errs = append(errs, fmt.Errorf("add proxy entry for %s on %s: %w", a, l.Attrs().Name, err))
 			}
 		}
 	}
@@ -155,7 +155,7 @@ func missingLinks(addresses []netip.Addr, links []netlink.Link, want vpc.State) 
 	for _, a := range addresses {
 		only := want.LinkOf(a)
 		if only != "" && !slices.ContainsFunc(links, func(l netlink.Link) bool { return l.Attrs().Name == only }) {
-			errs = append(errs, fmt.Errorf("nobody answers for %s: its pool is for the interface %s, which this node does not have, or which is down or a part of another one", a, only))
+			errs = append(errs, fmt.Errorf("%s is unreachable: its address pool uses interface %s, which on this node is missing, down or a member of another interface", a, only))
 		}
 	}
 	return errs
@@ -180,7 +180,7 @@ func (d *Dataplane) stopAnswering(fw *firewall, keep []netip.Addr) error {
 		for _, l := range links {
 			err := d.home.NeighDel(proxyEntry(l, a))
 			if err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.ENODEV) && !errors.Is(err, unix.ENXIO) {
-				return fmt.Errorf("stop answering for %s on %s: %w", a, l.Attrs().Name, err)
+				return fmt.Errorf("remove proxy entry for %s on %s: %w", a, l.Attrs().Name, err)
 			}
 		}
 	}

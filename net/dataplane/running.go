@@ -46,7 +46,7 @@ func (d *Dataplane) watchGroup(s *space, group *supervise.Group, done chan struc
 	supervise.Go(d.run, worker, func() {
 		defer close(done)
 		if err := group.Wait(); err != nil && d.run.Err() == nil {
-			d.cfg.Log.Error("a server of a VPC ended", "vpc", s.id, "error", err)
+			d.cfg.Log.Error("VPC service stopped", "vpc", s.id, "error", err)
 		}
 	})
 }

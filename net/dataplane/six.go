@@ -40,7 +40,7 @@ func (d *Dataplane) withoutSix(s *vpc.State) {
 	s.Spaces = slices.Clone(s.Spaces) // the planner keeps the others
 	for i := range s.Spaces {
 		if s.Spaces[i].Six != nil && !d.told {
-			d.cfg.Log.Warn("instances on this node have IPv4 alone, because its kernel has no IPv6", "vpc", s.Spaces[i].VPC)
+			d.cfg.Log.Warn("instances on this node are IPv4-only because the kernel does not support IPv6", "vpc", s.Spaces[i].VPC)
 			d.told = true
 		}
 		s.Spaces[i] = s.Spaces[i].WithoutSix()

@@ -242,7 +242,7 @@ func (b *bridge) connectOne(want []vpc.Space, id fsm.InterfaceID) error {
 type unopenedError []fsm.InterfaceID
 
 func (e unopenedError) Error() string {
-	return fmt.Sprintf("Open vSwitch has not opened the ports of %v; its log tells why", []fsm.InterfaceID(e))
+	return fmt.Sprintf("Open vSwitch has not opened the ports of %v; see its log", []fsm.InterfaceID(e))
 }
 
 // wantedFlows returns the flows for all guests whose ports Open vSwitch has opened, and the other guests.

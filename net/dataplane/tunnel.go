@@ -84,7 +84,7 @@ func (s *space) makeTunnel(want vpc.Space, home *space) (netlink.Link, error) {
 		PortLow: firstSourcePort, PortHigh: firstSourcePort + sourcePorts,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("make tunnel of VNI %d on port %d: %w", t.VNI, t.Local.Port, err)
+		return nil, fmt.Errorf("create tunnel for VNI %d on port %d: %w", t.VNI, t.Local.Port, err)
 	}
 	made, err := s.nl.LinkByName(vpc.TunnelName())
 	if err != nil {
@@ -125,7 +125,7 @@ func applyForwards(index int, want *vpc.Tunnel) error {
 		if missing[f] {
 			delete(missing, f)
 		} else if err := changeForward(unix.RTM_DELNEIGH, 0, index, f); err != nil && !errors.Is(err, unix.ENOENT) {
-			return fmt.Errorf("remove forwarding of %s: %w", f.MAC, err)
+			return fmt.Errorf("remove forwarding entry for %s: %w", f.MAC, err)
 		}
 	}
 	for f := range missing {

@@ -57,12 +57,12 @@ func (d *Dataplane) recall(v *fsm.View) map[fsm.NodeID]vpc.Underlay {
 	}
 	names, err := d.namespaces()
 	if err != nil {
-		d.cfg.Log.Warn("earlier networks cannot be listed", "error", err)
+		d.cfg.Log.Warn("cannot list existing networks", "error", err)
 	}
 	for _, name := range names {
 		list, err := tunnelEnds(name)
 		if err != nil {
-			d.cfg.Log.Warn("an earlier network's tunnel cannot be read", "namespace", name, "error", err)
+			d.cfg.Log.Warn("cannot read the tunnel of an existing network", "namespace", name, "error", err)
 		}
 		for mac, u := range list {
 			if node, ok := macs[mac]; ok {

@@ -44,7 +44,8 @@ func (d *Dataplane) openWire(key wgtypes.Key, port uint16, exists bool) (w *wire
 	attrs.Name, attrs.MTU, attrs.Namespace = w.name, wireMTU, netlink.NsFd(d.transit.ns)
 	if !exists {
 		if unsupported := d.home.LinkAdd(&netlink.Wireguard{LinkAttrs: attrs}); unsupported != nil {
-			d.cfg.Log.Warn("the kernel has no WireGuard, so this process encrypts: instances on different nodes cannot reach each other while it does not run", "cause", unsupported)
+			d.cfg.Log.Warn("the kernel lacks WireGuard; encrypting in userspace, so instances on different nodes "+
+				"cannot reach each other while the daemon is down", "cause", unsupported)
 			if err := inside(d.transit.ns, func() error { return w.serve(d.ns, port, d.cfg.Log) }); err != nil {
 				return nil, err
 			}

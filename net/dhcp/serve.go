@@ -48,7 +48,7 @@ func Serve(ctx context.Context, conn *net.UDPConn, leaseOn func(link int) (vpc.L
 		l, ok := leaseOn(link)
 		req, err := dhcpv4.FromBytes(packet)
 		if !ok || err != nil {
-			log.Debug("not a DHCP message of a guest", "from", from, "link", link, "error", err)
+			log.Debug("invalid DHCP message from an instance", "from", from, "link", link, "error", err)
 			return
 		}
 		resp, err := Answer(req, l)
@@ -56,7 +56,7 @@ func Serve(ctx context.Context, conn *net.UDPConn, leaseOn func(link int) (vpc.L
 			err = send(conn, resp, l, link)
 		}
 		if err != nil {
-			log.Warn("a DHCP message was not answered", "mac", req.ClientHWAddr, "error", err)
+			log.Warn("cannot send DHCP reply", "mac", req.ClientHWAddr, "error", err)
 		}
 	}
 	buf, oob := make([]byte, 4096), make([]byte, 256)

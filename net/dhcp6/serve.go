@@ -157,12 +157,12 @@ func (s *Server) handleDHCP(ctx context.Context, packet []byte, from *net.UDPAdd
 	p, ok := s.port(link)
 	req, err := dhcpv6.MessageFromBytes(packet)
 	if !ok || err != nil {
-		s.log.Debug("not a DHCPv6 message of a guest", "from", from, "link", link, "error", err)
+		s.log.Debug("invalid DHCPv6 message from an instance", "from", from, "link", link, "error", err)
 		return
 	}
 	if resp := Answer(req, p, s.duid); resp != nil {
 		if _, _, err := s.dhcp.WriteMsgUDP(resp.ToBytes(), source(link), from); err != nil {
-			s.log.Warn("a DHCPv6 message was not answered", "mac", p.MAC, "error", err)
+			s.log.Warn("cannot send DHCPv6 reply", "mac", p.MAC, "error", err)
 		}
 	}
 }
@@ -214,7 +214,7 @@ func (s *Server) tell(link int, p vpc.SixPort) {
 		_, _, err = s.router.WriteMsgIP(message, source(link), &net.IPAddr{IP: net.IPv6linklocalallnodes})
 	}
 	if err != nil {
-		s.log.Debug("a router advertisement was not sent", "link", p.Link, "error", err) // the guest asks when it comes
+		s.log.Debug("cannot send router advertisement", "link", p.Link, "error", err) // the guest asks when it comes
 		return
 	}
 	s.mu.Lock()

@@ -76,7 +76,7 @@ func (s *Server) Serve(ctx context.Context, packets []net.PacketConn, streams []
 			resp.Truncate(udpSize(req))
 		}
 		if err := w.WriteMsg(resp); err != nil {
-			s.Log.Debug("a DNS answer was not sent", "to", w.RemoteAddr(), "error", err)
+			s.Log.Debug("cannot send DNS response", "to", w.RemoteAddr(), "error", err)
 		}
 	})
 	group := supervise.NewGroup()
@@ -335,7 +335,7 @@ func (s *Server) forward(ctx context.Context, req, resp *dns.Msg, network string
 		if err == nil {
 			return answer
 		}
-		s.Log.Debug("a resolver did not answer", "resolver", server, "error", err)
+		s.Log.Debug("upstream resolver did not respond", "resolver", server, "error", err)
 	}
 	return resp
 }

@@ -98,7 +98,7 @@ func (w *Writer) Run(ctx context.Context) error {
 func (w *Writer) sample(ctx context.Context, from, to time.Time) {
 	counted, err := w.cfg.Flows()
 	if err != nil {
-		w.cfg.Log.ErrorContext(ctx, "flow logs miss packets", "err", err)
+		w.cfg.Log.ErrorContext(ctx, "flow logs are missing packets", "err", err)
 	}
 	var logs []fsm.FlowLog
 	nics := map[fsm.InterfaceID]fsm.Interface{}
@@ -111,7 +111,7 @@ func (w *Writer) sample(ctx context.Context, from, to time.Time) {
 		}
 		return nil
 	}); err != nil {
-		w.cfg.Log.ErrorContext(ctx, "flow logs are not written", "err", err)
+		w.cfg.Log.ErrorContext(ctx, "cannot write flow logs", "err", err)
 		return
 	}
 	for id := range w.open {
@@ -201,7 +201,7 @@ func (w *Writer) deliver(ctx context.Context, l fsm.FlowLog, x *interval) {
 		return
 	}
 	if failure != "" {
-		w.cfg.Log.WarnContext(ctx, "a flow log cannot be delivered; it is tried again", "log", l.ID, "err", failure)
+		w.cfg.Log.WarnContext(ctx, "cannot deliver flow log; will retry", "log", l.ID, "err", failure)
 	}
 	var cmd fsm.Command
 	err := w.cfg.Control.View(func(v *fsm.View) error {
@@ -217,6 +217,6 @@ func (w *Writer) deliver(ctx context.Context, l fsm.FlowLog, x *interval) {
 		err = w.cfg.Control.Propose(ctx, cmd)
 	}
 	if err != nil { // the next delivery reports it
-		w.cfg.Log.WarnContext(ctx, "the state of a flow log is not recorded", "log", l.ID, "err", err)
+		w.cfg.Log.WarnContext(ctx, "cannot record flow log status", "log", l.ID, "err", err)
 	}
 }

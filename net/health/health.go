@@ -122,7 +122,7 @@ func (c *Checker) watch(ctx context.Context, t target) {
 		change := good > 0 && !known || good >= t.check.Healthy && !healthy || bad >= t.check.Unhealthy && (healthy || !known)
 		if change {
 			if err := c.record(ctx, t, why); err != nil {
-				c.Log.Warn("the health of a target is not recorded yet", "group", t.group, "target", t.id, "err", err)
+				c.Log.Warn("cannot record target health yet", "group", t.group, "target", t.id, "err", err)
 			} else {
 				healthy, known = why == "", true
 			}
@@ -164,7 +164,7 @@ func (c *Checker) record(ctx context.Context, t target, why string) error {
 	if err := c.Control.Propose(ctx, cmd); err != nil {
 		return err
 	}
-	c.Log.Info("a target's health has changed", "group", t.group, "target", t.id, "port", t.port, "healthy", why == "", "why", why)
+	c.Log.Info("target health changed", "group", t.group, "target", t.id, "port", t.port, "healthy", why == "", "why", why)
 	return nil
 }
 

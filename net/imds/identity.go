@@ -45,7 +45,7 @@ func checkSigner(cfg Config) error {
 	}
 	signer, certificate := cfg.Signer()
 	if certificate == nil {
-		return errors.New("imds: a signer without its certificate")
+		return errors.New("imds: the signer has no certificate")
 	}
 	switch signer.Public().(type) {
 	case *rsa.PublicKey, *ecdsa.PublicKey:

@@ -23,7 +23,7 @@ import (
 const DefaultDir = "/var/run/openvswitch"
 
 // ErrAbsent says that the host has no Open vSwitch.
-var ErrAbsent = errors.New("no Open vSwitch runs on this host: install the package openvswitch-switch, or start its service")
+var ErrAbsent = errors.New("Open vSwitch is not running on this host: install the openvswitch-switch package or start its service")
 
 // Switch is the bridge of one node.
 type Switch struct {
@@ -53,7 +53,7 @@ func (s Switch) control() (string, error) {
 	}
 	i := slices.IndexFunc(controls, func(path string) bool { return dial(path) == nil })
 	if i < 0 {
-		return "", fmt.Errorf("%w (ovs-vswitchd does not answer)", ErrAbsent)
+		return "", fmt.Errorf("%w (ovs-vswitchd is not responding)", ErrAbsent)
 	}
 	return controls[i], nil
 }

@@ -43,7 +43,7 @@ func Trace(v *fsm.View, q fsm.TraceQuestion, on Ground) (fsm.Trace, error) {
 	if t.trace.To.Address = p.dest.String(); !p.dest.IsValid() {
 		t.trace.To.Address = to.address.String()
 		t.add(passage{}, fsm.TraceStep{
-			Kind: fsm.StepInterface, ID: string(to.nic.ID), Stops: fsm.StopsNoPublic, Text: fmt.Sprintf("%s has no public address, so nobody outside reaches it", to.name()),
+			Kind: fsm.StepInterface, ID: string(to.nic.ID), Stops: fsm.StopsNoPublic, Text: fmt.Sprintf("%s has no public IP address, so it is unreachable from outside", to.name()),
 			Change: "aws ec2 allocate-address, then aws ec2 associate-address --network-interface-id " + string(to.nic.ID) + " --allocation-id eipalloc-…",
 		})
 		return t.trace, nil
@@ -107,10 +107,11 @@ func (t *teller) begin(from traceEnd, p packet) (*spot, packet) {
 			return nil, p
 		}
 		if node == "" {
-			t.add(passage{}, fsm.TraceStep{Kind: fsm.StepOutside, Stops: fsm.StopsNobody, Text: "no instance has the public address " + p.dest.String()})
+			t.add(passage{}, fsm.TraceStep{Kind: fsm.StepOutside, Stops: fsm.StopsNobody, Text: "no instance has the public IP address " + p.dest.String()})
 			return nil, p
 		}
-		t.add(passage{}, fsm.TraceStep{Kind: fsm.StepOutside, Node: node, Text: fmt.Sprintf("somebody at %s sends it to %s, for which node %s answers", p.source, p.dest, node)})
+		t.add(passage{}, fsm.TraceStep{Kind: fsm.StepOutside, Node: node,
+			Text: fmt.Sprintf("external host %s sends it to %s, which is served by node %s", p.source, p.dest, node)})
 		return t.spot(place{node, ""}), p
 	}
 	i, _ := fsm.Instances.Get(t.v, from.nic.Instance)
@@ -175,9 +176,9 @@ func (w *walk) ends(q fsm.TraceQuestion) (from, to traceEnd, err error) {
 	switch {
 	case err != nil:
 	case from.nic.ID == "" && from.address.Is6() && !fsm.PublicSix(host(to.address)):
-		err = fmt.Errorf("nobody outside of the cluster reaches an instance by IPv6: its address %s is private", to.address)
+		err = fmt.Errorf("the instance is unreachable over IPv6 from outside the cluster: its address %s is private", to.address)
 	case from.nic.Manager != "":
-		err = fmt.Errorf("%s belongs to %s, which sends nothing by itself: give an instance", from.nic.ID, from.nic.Manager)
+		err = fmt.Errorf("%s belongs to %s, which does not originate traffic: specify an instance", from.nic.ID, from.nic.Manager)
 	case from.nic.ID != "" && from.public: // the instance itself knows its private address alone
 		x, _ := fsm.Addresses.Get(w.v, from.address.String())
 		from.address, err = netip.ParseAddr(x.Private)
@@ -192,7 +193,7 @@ func (e traceEnd) six() (traceEnd, error) {
 		return e, nil
 	}
 	if e.nic.ID == "" {
-		return e, fmt.Errorf("one end has an IPv4 address and the other an IPv6 address: give two of the same version")
+		return e, fmt.Errorf("cannot trace between IPv4 and IPv6: specify two addresses of the same IP version")
 	}
 	if len(e.nic.Six) == 0 {
 		return e, fmt.Errorf("%s has no IPv6 address: assign one with aws ec2 assign-ipv6-addresses --ipv6-address-count 1 --network-interface-id %s", e.name(), e.nic.ID)
@@ -211,20 +212,20 @@ func (w *walk) end(text string, near fsm.VPCID) (traceEnd, error) {
 	if strings.HasPrefix(text, "i-") {
 		i, ok := fsm.Instances.Get(w.v, fsm.InstanceID(text))
 		if id = i.Interface; !ok {
-			return traceEnd{}, fmt.Errorf("there is no instance %s", text)
+			return traceEnd{}, fmt.Errorf("instance %s does not exist", text)
 		}
 	}
 	if strings.HasPrefix(string(id), "eni-") {
 		n, ok := fsm.Interfaces.Get(w.v, id)
 		if !ok {
-			return traceEnd{}, fmt.Errorf("there is no interface %s, or its instance is terminated", text)
+			return traceEnd{}, fmt.Errorf("interface %s does not exist, or its instance is terminated", text)
 		}
 		a, err := netip.ParseAddr(n.Address)
 		return traceEnd{nic: n, address: a}, err
 	}
 	a, err := netip.ParseAddr(text)
 	if err != nil {
-		return traceEnd{}, fmt.Errorf("%q is no end of a way: give an instance (i-…), an interface (eni-…), an address, or internet", text)
+		return traceEnd{}, fmt.Errorf("invalid source or destination %q: specify an instance (i-…), an interface (eni-…), an IP address, or internet", text)
 	}
 	return w.endAt(a, near)
 }
@@ -248,7 +249,7 @@ func (w *walk) endAt(a netip.Addr, near fsm.VPCID) (traceEnd, error) {
 	case len(have) == 1:
 		return traceEnd{nic: have[0], address: a}, nil
 	case len(have) > 1:
-		return traceEnd{}, fmt.Errorf("%s and %s both have the address %s, in different VPCs: give the id of one of them", have[0].ID, have[1].ID, a)
+		return traceEnd{}, fmt.Errorf("%s and %s both have the address %s, in different VPCs: specify the ID of one of them", have[0].ID, have[1].ID, a)
 	}
 	return traceEnd{address: a}, nil
 }

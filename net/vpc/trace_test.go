@@ -118,27 +118,27 @@ func TestATraceNamesWhatDecides(t *testing.T) {
 		stops    string // of the first step that stops
 		says     []string
 	}{
-		{"in the VPC", nil, id(1), id(2), 80, true, "", []string{"permits everything from sg-", "gets it on node n2"}},
+		{"in the VPC", nil, id(1), id(2), 80, true, "", []string{"permits everything from sg-", "receives it on node n2"}},
 		{"by address", nil, "172.31.0.6", id(1), 80, true, "", []string{"i-00000000000000002 sends it from 172.31.0.6 on node n2"}},
-		{"out", nil, id(1), "internet", 443, true, "", []string{"leads 0.0.0.0/0 to igw-", "sends it out from 203.0.113.51", "leaves the cluster at node n1"}},
-		{"out without a public address", nil, id(2), "198.51.100.7", 443, true, "", []string{"from the address of node n2, because 172.31.0.6 has no public one"}},
-		{"out by a NAT gateway", nil, id(3), "internet", 443, true, "", []string{"rtb-private leads 0.0.0.0/0 to nat-1", "nat-1 on node", "from 203.0.113.50"}},
-		{"in, not permitted", nil, "internet", id(1), 80, false, fsm.StopsSecurityGroup, []string{"leads 203.0.113.51 to 172.31.0.5", "no incoming rule of sg-00000000000000001 permits tcp 80 from 198.51.100.1"}},
-		{"in, without a public address", nil, "internet", id(2), 80, false, fsm.StopsNoPublic, []string{"has no public address"}},
+		{"out", nil, id(1), "internet", 443, true, "", []string{"routes 0.0.0.0/0 to igw-", "sends it out from 203.0.113.51", "leaves the cluster at node n1"}},
+		{"out without a public address", nil, id(2), "198.51.100.7", 443, true, "", []string{"from the address of node n2, because 172.31.0.6 has no public IP address"}},
+		{"out by a NAT gateway", nil, id(3), "internet", 443, true, "", []string{"rtb-private routes 0.0.0.0/0 to nat-1", "nat-1 on node", "from 203.0.113.50"}},
+		{"in, not permitted", nil, "internet", id(1), 80, false, fsm.StopsSecurityGroup, []string{"routes 203.0.113.51 to 172.31.0.5", "no incoming rule of sg-00000000000000001 permits tcp 80 from 198.51.100.1"}},
+		{"in, without a public address", nil, "internet", id(2), 80, false, fsm.StopsNoPublic, []string{"has no public IP address"}},
 		{"in, to nobody", nil, "internet", "172.31.0.5", 80, false, "", nil}, // ambiguous: see below
 		{"a private address outside", nil, id(1), "10.9.9.9", 80, false, fsm.StopsPrivate, []string{"private range"}},
 		{"a node", nil, id(1), "10.0.0.2", 80, false, fsm.StopsPrivate, []string{"the address of node n2"}},
 		{"an address that nobody has", nil, id(1), "172.31.0.200", 80, false, fsm.StopsNobody, []string{"no running instance of vpc-00000000000000001 has the address 172.31.0.200"}},
-		{"a free public address", nil, id(1), "203.0.113.60", 80, false, fsm.StopsNobody, []string{"no running instance has the public address"}},
+		{"a free public address", nil, id(1), "203.0.113.60", 80, false, fsm.StopsNobody, []string{"no running instance has the public IP address"}},
 		{"without a gateway", nil, id(5), "internet", 80, false, fsm.StopsNoRoute, []string{"has no route to 198.51.100.1"}},
-		{"a gateway that has gone", nil, id(3), "192.0.3.1", 80, false, fsm.StopsBadRoute, []string{"rtb-private leads 192.0.3.0/24 to nat-gone"}},
-		{"a source/destination check", nil, id(3), "192.0.2.1", 80, false, fsm.StopsSourceCheck, []string{"source/destination check is on"}},
-		{"a peer without a way back", func(w *nettest.World) { back(w, false) }, id(3), id(4), 80, false, fsm.StopsPeer, []string{"none of its route tables leads back"}},
-		{"a peer", func(w *nettest.World) { back(w, true) }, id(3), id(4), 80, false, fsm.StopsSecurityGroup, []string{"pcx-1 leads from vpc-00000000000000001 to vpc-00000000000000002"}},
+		{"a gateway that has gone", nil, id(3), "192.0.3.1", 80, false, fsm.StopsBadRoute, []string{"rtb-private routes 192.0.3.0/24 to nat-gone"}},
+		{"a source/destination check", nil, id(3), "192.0.2.1", 80, false, fsm.StopsSourceCheck, []string{"source/destination check is enabled"}},
+		{"a peer without a way back", func(w *nettest.World) { back(w, false) }, id(3), id(4), 80, false, fsm.StopsPeer, []string{"none of its route tables has a return route"}},
+		{"a peer", func(w *nettest.World) { back(w, true) }, id(3), id(4), 80, false, fsm.StopsSecurityGroup, []string{"pcx-1 carries it from vpc-00000000000000001 to vpc-00000000000000002"}},
 		{"an open port of a peer", open, id(3), id(4), 80, true, "", []string{"permits tcp 80-90 from 0.0.0.0/0 (sgr-22)"}},
 		{"in, permitted", nil, "internet", "203.0.113.51", 80, true, "", []string{"permits tcp 80-90"}},
-		{"another instance's public address", nil, id(3), "203.0.113.51", 80, true, "", []string{"nat-1", "leads 203.0.113.51 to 172.31.0.5"}},
-		{"the metadata service", nil, id(1), "169.254.169.254", 80, true, "", []string{"the VPC's own services"}},
+		{"another instance's public address", nil, id(3), "203.0.113.51", 80, true, "", []string{"nat-1", "routes 203.0.113.51 to 172.31.0.5"}},
+		{"the metadata service", nil, id(1), "169.254.169.254", 80, true, "", []string{"reserved for VPC services"}},
 		{"a port that the VPC does not answer", nil, id(1), "169.254.169.254", 81, false, fsm.StopsProtocol, nil},
 		{"another instance that passes packets on", func(w *nettest.World) {
 			w.Decide(func(d *fsm.Draft) {
@@ -146,7 +146,7 @@ func TestATraceNamesWhatDecides(t *testing.T) {
 				n.AnySource = true
 				fsm.Interfaces.Save(d, n.ID, n)
 			})
-		}, id(3), "192.0.2.1", 80, true, "", []string{"passes it on as its own system is set up"}},
+		}, id(3), "192.0.2.1", 80, true, "", []string{"forwarding depends on its operating system"}},
 		{"a stopped instance", func(w *nettest.World) {
 			for _, cmd := range []fsm.Command{
 				&fsm.StopInstance{ID: nettest.Guest{Number: 6}.ID(), Account: "000000000001"}, &fsm.ObserveInstance{ID: nettest.Guest{Number: 6}.ID(), Boot: 1, State: fsm.InstanceStopped},
@@ -188,7 +188,7 @@ func TestATraceNamesWhatDecides(t *testing.T) {
 func TestAnEndThatIsNoneIsRefused(t *testing.T) {
 	w := world(t, guests())
 	for _, x := range [][3]string{
-		{"i-1", "internet", "there is no instance"}, {"eni-1", "internet", "there is no interface"}, {"here", "internet", "is no end"}, {"internet", "192.0.2.1", "neither"},
+		{"i-1", "internet", "instance i-1 does not exist"}, {"eni-1", "internet", "interface eni-1 does not exist"}, {"here", "internet", "invalid source or destination"}, {"internet", "192.0.2.1", "neither"},
 		{"::1", "internet", "neither"},
 	} {
 		err := w.View(func(v *fsm.View) error {

@@ -81,9 +81,9 @@ func (t *teller) leaves(h passage, n fsm.Interface) {
 	if rule.Target == "" {
 		return
 	}
-	text := fmt.Sprintf("%s leads %s to %s", table, rule.With, rule.Target)
+	text := fmt.Sprintf("%s routes %s to %s", table, rule.With, rule.Target)
 	if rule.Target == "local" {
-		text = fmt.Sprintf("%s is in the VPC itself (%s)", h.judged.dest, rule.With)
+		text = fmt.Sprintf("%s is local to the VPC (%s)", h.judged.dest, rule.With)
 	}
 	t.add(h, fsm.TraceStep{Kind: fsm.StepRouteTable, ID: string(table), Egress: true, Rule: &rule, Text: text})
 }
@@ -264,7 +264,7 @@ func (p packet) what() string {
 	case strings.HasPrefix(p.protocol, "icmp"):
 		return p.protocol
 	case p.answer:
-		return fmt.Sprintf("the %s answer to port %d", p.protocol, p.to)
+		return fmt.Sprintf("the %s response to port %d", p.protocol, p.to)
 	}
 	return fmt.Sprintf("%s %d", p.protocol, p.to)
 }

@@ -15,7 +15,8 @@ import (
 func (t *teller) led(h passage) {
 	for _, r := range h.rulings {
 		if (r.verdict == ToDestination || r.verdict == WriteDestination) && h.came.in == outsideLink {
-			t.add(h, fsm.TraceStep{Kind: fsm.StepInternetGateway, ID: t.gateway(h.at.vpc), Text: fmt.Sprintf("%s leads %s to %s", t.gateway(h.at.vpc), h.came.dest, r.address)})
+			t.add(h, fsm.TraceStep{Kind: fsm.StepInternetGateway, ID: t.gateway(h.at.vpc),
+				Text: fmt.Sprintf("%s routes %s to %s", t.gateway(h.at.vpc), h.came.dest, r.address)})
 		}
 	}
 }
@@ -35,14 +36,14 @@ func (t *teller) translated(h passage) {
 		switch {
 		case isNAT:
 			s.Kind, s.ID = fsm.StepNATGateway, nat
-			s.Text = fmt.Sprintf("%s on node %s sends it on from %s", nat, h.at.node, r.address)
+			s.Text = fmt.Sprintf("%s on node %s forwards it from %s", nat, h.at.node, r.address)
 		case r.verdict != Masquerade:
 			s.Text = fmt.Sprintf("%s sends it out from %s", s.ID, r.address)
 		case h.judged.dest.Is6():
 			s.ID = ""
-			s.Text = fmt.Sprintf("it goes out from the address of node %s", h.at.node)
+			s.Text = fmt.Sprintf("it is sent from the address of node %s", h.at.node)
 		default:
-			s.Text = fmt.Sprintf("%s sends it out from the address of node %s, because %s has no public one", s.ID, h.at.node, h.judged.source)
+			s.Text = fmt.Sprintf("%s sends it out from the address of node %s, because %s has no public IP address", s.ID, h.at.node, h.judged.source)
 		}
 		t.add(h, s)
 	}
@@ -63,7 +64,7 @@ func (t *teller) crosses(h passage) {
 			continue
 		}
 		c, _ := fsm.PeeringBetween(t.v, h.at.vpc, p.VPC)
-		t.add(h, fsm.TraceStep{Kind: fsm.StepPeering, ID: string(c.ID), Text: fmt.Sprintf("%s leads from %s to %s", c.ID, h.at.vpc, p.VPC)})
+		t.add(h, fsm.TraceStep{Kind: fsm.StepPeering, ID: string(c.ID), Text: fmt.Sprintf("%s carries it from %s to %s", c.ID, h.at.vpc, p.VPC)})
 	}
 }
 
@@ -72,16 +73,16 @@ func (t *teller) arrived(a arrival) {
 	h := passage{at: a.at, went: a.packet}
 	switch {
 	case a.tap != nil && a.at.has(*a.tap, a.dest):
-		t.add(h, fsm.TraceStep{Kind: fsm.StepInterface, ID: string(a.tap.Interface), Text: fmt.Sprintf("%s gets it on node %s", a.tap.Instance, a.at.node)})
+		t.add(h, fsm.TraceStep{Kind: fsm.StepInterface, ID: string(a.tap.Interface), Text: fmt.Sprintf("%s receives it on node %s", a.tap.Instance, a.at.node)})
 	case a.tap != nil:
 		t.add(h, fsm.TraceStep{
 			Kind: fsm.StepInterface, ID: string(a.tap.Interface),
-			Text: fmt.Sprintf("%s gets it, and passes it on as its own system is set up: trace the rest from there", a.tap.Instance),
+			Text: fmt.Sprintf("%s receives it, and forwarding depends on its operating system: continue the trace from there", a.tap.Instance),
 		})
 	case a.outside():
 		t.add(h, fsm.TraceStep{Kind: fsm.StepOutside, Text: fmt.Sprintf("it leaves the cluster at node %s", a.at.node)})
 	default:
-		t.add(h, fsm.TraceStep{Kind: fsm.StepService, Text: fmt.Sprintf("the VPC's own services have %s", t.trace.To.Address)})
+		t.add(h, fsm.TraceStep{Kind: fsm.StepService, Text: fmt.Sprintf("%s is reserved for VPC services", t.trace.To.Address)})
 	}
 }
 
@@ -89,7 +90,8 @@ func (t *teller) arrived(a arrival) {
 func (t *teller) asleep(n fsm.Interface) {
 	i, ok := fsm.Instances.Get(t.v, n.Instance)
 	s := fsm.TraceStep{Kind: fsm.StepInterface, ID: string(n.ID), VPC: n.VPC, Stops: fsm.StopsBadState}
-	if s.Text, s.Change = fmt.Sprintf("%s is attached to no instance", n.ID), "aws ec2 attach-network-interface --device-index 1 --network-interface-id "+string(n.ID)+" --instance-id i-…"; ok {
+	if s.Text, s.Change = fmt.Sprintf("%s is not attached to an instance", n.ID), "aws ec2 attach-network-interface "+
+		"--device-index 1 --network-interface-id "+string(n.ID)+" --instance-id i-…"; ok {
 		s.Text, s.Change = fmt.Sprintf("%s is %s", i.ID, i.State), "aws ec2 start-instances --instance-ids "+string(i.ID)
 	}
 	t.add(passage{}, s)
@@ -103,7 +105,7 @@ func (t *teller) stopped(h passage, sender fsm.Interface) {
 	switch {
 	case i >= 0 && strings.HasSuffix(h.rulings[i].hooked, "guard") && strings.HasPrefix(h.came.in, peerLinks):
 		s.Kind, s.ID, s.Stops = fsm.StepPeering, t.peering(h), fsm.StopsPeer
-		s.Text = fmt.Sprintf("%s takes nothing from %s, because none of its route tables leads back there", h.at.vpc, h.came.source)
+		s.Text = fmt.Sprintf("%s rejects traffic from %s because none of its route tables has a return route", h.at.vpc, h.came.source)
 		s.Change = fmt.Sprintf("aws ec2 create-route --route-table-id rtb-… %s --vpc-peering-connection-id %s, with a route table of %s", routeTo(h.came.source), s.ID, h.at.vpc)
 	case !t.back && t.to.nic.ID != "" && t.to.nic.Manager == "" && !t.runs(t.to.nic):
 		t.asleep(t.to.nic)
@@ -113,11 +115,11 @@ func (t *teller) stopped(h passage, sender fsm.Interface) {
 	case h.at.vpc == "":
 		t.heldBack(&s, dest)
 	case i >= 0 && h.local:
-		s.Kind, s.ID, s.Stops, s.Text = fsm.StepService, "", fsm.StopsProtocol, fmt.Sprintf("%s belongs to the VPC itself, which answers nothing by %s", dest, h.judged.what())
+		s.Kind, s.ID, s.Stops, s.Text = fsm.StepService, "", fsm.StopsProtocol, fmt.Sprintf("%s is reserved by the VPC and does not respond to %s", dest, h.judged.what())
 	case sender.ID != "":
 		t.notRouted(&s, sender, dest)
 	default:
-		s.Stops, s.Text = fsm.StopsNobody, fmt.Sprintf("node %s has no way to %s", h.at.node, dest)
+		s.Stops, s.Text = fsm.StopsNobody, fmt.Sprintf("node %s has no route to %s", h.at.node, dest)
 	}
 	if i >= 0 && s.Text == "" {
 		r := h.rulings[i]
@@ -146,15 +148,15 @@ func (t *teller) peering(h passage) string {
 func (t *teller) heldBack(s *fsm.TraceStep, dest netip.Addr) {
 	for node, u := range t.Underlay {
 		if u.IP == dest {
-			s.Stops, s.Text = fsm.StopsPrivate, fmt.Sprintf("%s is the address of node %s, and instances never reach nodes", dest, node)
+			s.Stops, s.Text = fsm.StopsPrivate, fmt.Sprintf("%s is the address of node %s, and instances cannot reach nodes", dest, node)
 			return
 		}
 	}
 	if t.ours(dest) {
-		s.Kind, s.ID, s.Stops, s.Text = fsm.StepOutside, "", fsm.StopsNobody, fmt.Sprintf("no running instance has the public address %s", dest)
+		s.Kind, s.ID, s.Stops, s.Text = fsm.StepOutside, "", fsm.StopsNobody, fmt.Sprintf("no running instance has the public IP address %s", dest)
 		return
 	}
-	s.Stops, s.Text = fsm.StopsPrivate, fmt.Sprintf("%s is in a private range, where the operator's own hosts are", dest)
+	s.Stops, s.Text = fsm.StopsPrivate, fmt.Sprintf("%s is in a private range reserved for the operator's hosts", dest)
 	s.Change = fmt.Sprintf("hive cluster settings network.reachable=%s/32, which opens it to all instances", dest)
 }
 
@@ -166,18 +168,19 @@ func (t *teller) notRouted(s *fsm.TraceStep, sender fsm.Interface, dest netip.Ad
 	switch {
 	case r.Target == "":
 		s.Stops, s.Rule, s.Text = fsm.StopsNoRoute, nil, fmt.Sprintf("%s of %s has no route to %s", table, sender.Subnet, dest)
-		s.Change = fmt.Sprintf("aws ec2 create-route --route-table-id %s %s, with the gateway that leads there", table, routeTo(dest))
+		s.Change = fmt.Sprintf("aws ec2 create-route --route-table-id %s %s, with the gateway for that destination", table, routeTo(dest))
 	case r.Target == "local":
 		s.Kind, s.ID, s.Rule, s.Stops, s.Text = fsm.StepInterface, "", nil, fsm.StopsNobody, fmt.Sprintf("no running instance of %s has the address %s", sender.VPC, dest)
 	case kind == "eni":
 		t.badHop(s, r)
 	case kind == "pcx":
-		s.Text = fmt.Sprintf("%s leads %s to %s, where no running instance has %s", table, r.With, r.Target, dest)
+		s.Text = fmt.Sprintf("%s routes %s to %s, where no running instance has %s", table, r.With, r.Target, dest)
 		if c, _ := fsm.Peerings.Get(t.v, fsm.PeeringID(r.Target)); c.State != fsm.PeeringActive {
-			s.Text = fmt.Sprintf("%s leads %s to %s, which is not active", table, r.With, r.Target)
+			s.Text = fmt.Sprintf("%s routes %s to %s, which is not active", table, r.With, r.Target)
 		}
 	default:
-		s.Text = fmt.Sprintf("%s leads %s to %s, which is not there or has no public address", table, r.With, r.Target)
+		s.Text = fmt.Sprintf("%s routes %s to %s, which does not exist or has no public IP address",
+			table, r.With, r.Target)
 		s.Change = fmt.Sprintf("aws ec2 replace-route --route-table-id %s --destination-cidr-block %s, with a gateway of %s", table, r.With, sender.VPC)
 	}
 }
@@ -187,13 +190,14 @@ func (t *teller) badHop(s *fsm.TraceStep, r fsm.TraceRule) {
 	n, ok := fsm.Interfaces.Get(t.v, fsm.InterfaceID(r.Target))
 	switch {
 	case !ok:
-		s.Text = fmt.Sprintf("%s leads %s to %s, which is deleted", s.ID, r.With, r.Target)
+		s.Text = fmt.Sprintf("%s routes %s to %s, which has been deleted", s.ID, r.With, r.Target)
 	case !n.AnySource:
 		s.Kind, s.ID, s.Stops = fsm.StepInterface, r.Target, fsm.StopsSourceCheck
-		s.Text = fmt.Sprintf("%s takes only packets for itself, because its source/destination check is on", r.Target)
+		s.Text = fmt.Sprintf("%s accepts only packets addressed to it because its source/destination check is enabled",
+			r.Target)
 		s.Change = "aws ec2 modify-network-interface-attribute --no-source-dest-check --network-interface-id " + r.Target
 	default:
-		s.Kind, s.ID, s.Stops, s.Text = fsm.StepInterface, r.Target, fsm.StopsBadState, fmt.Sprintf("the instance of %s does not run", r.Target)
+		s.Kind, s.ID, s.Stops, s.Text = fsm.StepInterface, r.Target, fsm.StopsBadState, fmt.Sprintf("the instance of %s is not running", r.Target)
 	}
 }
 

@@ -44,7 +44,8 @@ func (t *teller) unrouted(p packet) {
 	table, _ := t.routeOf(t.to.nic, p.source)
 	t.add(passage{}, fsm.TraceStep{
 		Kind: fsm.StepRouteTable, ID: string(table), VPC: t.to.nic.VPC, Stops: fsm.StopsNoRoute,
-		Text:   fmt.Sprintf("%s of %s has no route out, so nobody outside reaches %s", table, t.to.nic.Subnet, p.dest),
+		Text: fmt.Sprintf("%s of %s has no internet route, so %s is unreachable from outside",
+			table, t.to.nic.Subnet, p.dest),
 		Change: fmt.Sprintf("aws ec2 create-route --route-table-id %s %s, with the internet gateway", table, routeTo(p.source)),
 	})
 }
@@ -53,7 +54,7 @@ func (t *teller) unrouted(p packet) {
 func (t *teller) onlyOut(s *fsm.TraceStep, h passage) {
 	table, r := t.routeOf(t.to.nic, h.judged.source)
 	s.Kind, s.ID, s.VPC, s.Stops, s.Rule = fsm.StepRouteTable, string(table), h.at.vpc, fsm.StopsBadRoute, &r
-	s.Text = fmt.Sprintf("%s leads %s to %s, which lets no connection in", table, r.With, r.Target)
+	s.Text = fmt.Sprintf("%s routes %s to %s, which does not allow inbound connections", table, r.With, r.Target)
 	s.Change = fmt.Sprintf("aws ec2 replace-route --route-table-id %s --destination-ipv6-cidr-block %s, with the internet gateway", table, r.With)
 	if r.Target == "" {
 		s.Rule, s.Text = nil, fmt.Sprintf("%s has no route to %s", table, h.judged.source)

@@ -24,17 +24,17 @@ func TestATraceFollowsIPv6(t *testing.T) {
 		stops    string
 		says     string
 	}{
-		{"in the VPC", nil, string(near.ID()), far.Six(), "tcp", "", "gets it on node n2"},
-		{"by ICMP", nil, far.Six(), string(near.ID()), "icmp", "", "gets it on node n1"},
+		{"in the VPC", nil, string(near.ID()), far.Six(), "tcp", "", "receives it on node n2"},
+		{"by ICMP", nil, far.Six(), string(near.ID()), "icmp", "", "receives it on node n1"},
 		{"a VPC that is not peered", nil, string(near.ID()), peer.Six(), "tcp", fsm.StopsNoRoute, "has no route to " + peer.Six()},
-		{"a peer's security group", func() { w.SixPeers(1, 2) }, string(near.ID()), peer.Six(), "tcp", fsm.StopsSecurityGroup, "leads from vpc-00000000000000001 to vpc-00000000000000002"},
+		{"a peer's security group", func() { w.SixPeers(1, 2) }, string(near.ID()), peer.Six(), "tcp", fsm.StopsSecurityGroup, "carries it from vpc-00000000000000001 to vpc-00000000000000002"},
 		{"without a gateway", nil, string(near.ID()), "2001:4860::7", "tcp", fsm.StopsNoRoute, "has no route"},
 		{"out", func() {
 			w.Decide(func(d *fsm.Draft) {
 				fsm.EgressGateways.Save(d, "eigw-1", fsm.EgressGateway{ID: "eigw-1", Account: "000000000001", VPC: nettest.VPC(1)})
 			})
 			w.SixRoute(1, "::/0", "eigw-1")
-		}, string(near.ID()), "2001:4860::7", "tcp", "", "leads ::/0 to eigw-1"},
+		}, string(near.ID()), "2001:4860::7", "tcp", "", "routes ::/0 to eigw-1"},
 		{"a network ACL", func() {
 			w.Decide(func(d *fsm.Draft) {
 				fsm.NetworkACLs.Save(d, "acl-9", fsm.NetworkACL{

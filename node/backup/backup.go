@@ -85,7 +85,7 @@ func (m *Manager) CheckRecipient(recipient string) error { return archive.CheckR
 // Create writes a backup from this node.
 func (m *Manager) Create(ctx context.Context, plan fsm.BackupPlan, progress func(string)) (out admin.Backup, err error) {
 	if !m.saving.TryLock() {
-		return out, errors.New("this node is writing a backup already: wait for it")
+		return out, errors.New("a backup is already in progress on this node: wait for it to finish")
 	}
 	defer m.saving.Unlock()
 	to, err := m.openLocation(ctx, plan)

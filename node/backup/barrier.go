@@ -74,7 +74,7 @@ func (m *Manager) broadcastBarrier(ctx context.Context, method string) {
 		return nil
 	})
 	if err != nil {
-		m.cfg.Log.Debug("members for a backup", "err", err)
+		m.cfg.Log.Debug("cannot list members for a backup", "err", err)
 	}
 	if method == http.MethodPost {
 		m.cfg.Barrier.begin()
@@ -85,7 +85,7 @@ func (m *Manager) broadcastBarrier(ctx context.Context, method string) {
 	for _, id := range others {
 		work.Go(func() {
 			if err := m.sendBarrier(ctx, method, id); err != nil {
-				m.cfg.Log.Info("a member does not wait for the backup", "node", id, "err", err)
+				m.cfg.Log.Info("cannot place a backup hold on a member", "node", id, "err", err)
 			}
 		})
 	}

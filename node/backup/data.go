@@ -39,12 +39,12 @@ func (m *Manager) sendData(ctx context.Context, to archive.Store, plan fsm.Backu
 	if err != nil {
 		return nil, nil, err
 	}
-	progress("sending the content of objects and volumes")
+	progress("sending object and volume data")
 	from := savedBlobs{store}
 	if err := sender.Send(ctx, from, progress); err != nil {
 		return nil, nil, err
 	}
-	progress("writing checkpoints of volumes")
+	progress("checkpointing volumes")
 	if late, err = m.checkpointVolumes(ctx); err != nil {
 		return nil, nil, err
 	}
@@ -106,10 +106,10 @@ func (m *Manager) checkpointVolumes(ctx context.Context) (late []admin.LateVolum
 
 func (m *Manager) checkpointVolumesOn(ctx context.Context, volumes *ebs.Manager, node fsm.NodeID, ids []fsm.VolumeID) ([]ebs.Unsaved, error) {
 	if node == "" {
-		return nil, errors.New("no node has it open yet, and its log is still to be written into its map")
+		return nil, errors.New("no node has it open yet, and its log has not been checkpointed")
 	}
 	if node != m.cfg.Node && !m.cfg.Alive(node) {
-		return nil, errors.New("node " + string(node) + ", which has it open, does not answer")
+		return nil, errors.New("node " + string(node) + ", which has it open, is not responding")
 	}
 	return volumes.Save(ctx, node)
 }

@@ -43,7 +43,7 @@ func (m *Manager) ServeLostBlobs(w http.ResponseWriter, r *http.Request) {
 			switch {
 			case err != nil:
 			case p == shard.Away:
-				err = fmt.Errorf("blob %v: %w: have the other nodes join first", ref.ID, shard.ErrUnavailable)
+				err = fmt.Errorf("blob %v: %w: join the other nodes first", ref.ID, shard.ErrUnavailable)
 			case p == shard.Lost:
 				complete = false
 				err = out.Encode(admin.LostBlob{ID: ref.ID.String(), Partition: ref.Partition, K: ref.K, M: ref.M, Size: ref.Size})
@@ -73,7 +73,7 @@ func (m *Manager) ServeLostBlobs(w http.ResponseWriter, r *http.Request) {
 		err = out.Encode(admin.LostBlob{Error: err.Error()})
 	}
 	if err != nil {
-		m.cfg.Log.Info("the list of lost blobs was not sent whole", "err", err)
+		m.cfg.Log.Info("cannot send the complete list of lost blobs", "err", err)
 	}
 }
 
@@ -96,7 +96,7 @@ func (m *Manager) awaitSlots(ctx context.Context, store *shard.Store) error {
 		select {
 		case <-changed:
 		case <-limit:
-			return fmt.Errorf("%d of %d places for objects have no node: have the other nodes join first", vacant, all)
+			return fmt.Errorf("%d of %d shard slots are unassigned: join the other nodes first", vacant, all)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -122,7 +122,7 @@ func (m *Manager) ServePutBlob(w http.ResponseWriter, r *http.Request) {
 		_, err = io.ReadFull(r.Body, key[:])
 	}
 	if err != nil {
-		httpjson.Error(w, m.cfg.Log, http.StatusBadRequest, fmt.Errorf("this is no blob: %w", err))
+		httpjson.Error(w, m.cfg.Log, http.StatusBadRequest, fmt.Errorf("invalid blob: %w", err))
 		return
 	}
 	if err := store.WriteAgain(r.Context(), ref, key, r.Body); err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // errNoSchedule means that the log is not saved at all.
-var errNoSchedule = errors.New("the log is saved only while there is a schedule that is not suspended: `hive backup schedule --every 1h --keep 24 --to PLACE`")
+var errNoSchedule = errors.New("log backup requires an active schedule: run `hive backup schedule --every 1h --keep 24 --to LOCATION`")
 
 // endSegment ends the current segment if the log is being saved.
 func (s *logShipper) endSegment(ctx context.Context) (active bool, err error) {
@@ -34,7 +34,7 @@ func (s *logShipper) flush(ctx context.Context) error {
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			err = fmt.Errorf("the log is not saved yet: %w", ctx.Err())
+			err = fmt.Errorf("the log is not backed up yet: %w", ctx.Err())
 		}
 	}
 	return err
@@ -65,11 +65,12 @@ func (m *Manager) flushLog(ctx context.Context) error {
 	switch resp.StatusCode {
 	case http.StatusOK:
 	case http.StatusNotFound:
-		err = fmt.Errorf("node %s leads and is of a version that does not save the log: %w", leader, fsm.ErrNewer)
+		err = fmt.Errorf("the leader, node %s, runs a version that does not support log backup: %w",
+			leader, fsm.ErrNewer)
 	case http.StatusConflict:
 		err = errNoSchedule
 	default:
-		err = fmt.Errorf("node %s cannot save the log now (%s)", leader, resp.Status)
+		err = fmt.Errorf("node %s cannot back up the log now (%s)", leader, resp.Status)
 	}
 	return errors.Join(err, resp.Body.Close())
 }
@@ -81,7 +82,7 @@ func (m *Manager) servePeerFlush(w http.ResponseWriter, r *http.Request) {
 	case errors.Is(err, errNoSchedule):
 		w.WriteHeader(http.StatusConflict)
 	case err != nil:
-		m.cfg.Log.Info("the log is not saved", "err", err)
+		m.cfg.Log.Info("log backup failed", "err", err)
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 }

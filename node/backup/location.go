@@ -15,8 +15,8 @@ import (
 	"hive/node/internal/httpjson"
 )
 
-var errSuspended = errors.New("this cluster is restored, and the backup place is the original's: " +
-	"run `hive backup promote` if the original is gone, or give another place with --to")
+var errSuspended = errors.New("this cluster was restored, and the backup location belongs to the original: " +
+	"run `hive backup promote` if the original is gone, or specify another location with --to")
 
 // claimTimeout limits the wait for a place that does not answer.
 const claimTimeout = time.Minute
@@ -74,7 +74,7 @@ func (m *Manager) backupStore(p fsm.BackupPlace) (archive.Store, error) {
 	if p.Bucket != "" {
 		var err error
 		if secret, err = m.cfg.Sealer.Open(p.Secret, fsm.BackupSecret); err != nil {
-			return nil, fmt.Errorf("secret key of the place for backups: %w", err)
+			return nil, fmt.Errorf("secret key of the backup location: %w", err)
 		}
 	}
 	store, err := archive.At(p, string(secret))
@@ -90,7 +90,7 @@ func (m *Manager) ServeFiles(w http.ResponseWriter, r *http.Request) {
 	var plan fsm.BackupPlan
 	err := m.cfg.Control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil })
 	if err == nil && plan.To.Directory == "" && plan.To.Bucket == "" {
-		err = errors.New("there is no place for backups yet: name one with --from, or for good with `hive backup schedule`")
+		err = errors.New("no backup location is configured: specify one with --from, or configure one with `hive backup schedule`")
 	}
 	var from archive.Store
 	if err == nil {
@@ -111,7 +111,7 @@ func (m *Manager) ServeFiles(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !fs.ValidPath(name) {
-		httpjson.Error(w, m.cfg.Log, http.StatusBadRequest, errors.New("no file of a backup has this name"))
+		httpjson.Error(w, m.cfg.Log, http.StatusBadRequest, errors.New("no such backup file"))
 		return
 	}
 	file, err := from.Get(r.Context(), name)
@@ -125,7 +125,7 @@ func (m *Manager) ServeFiles(w http.ResponseWriter, r *http.Request) {
 	}
 	defer file.Close()
 	if _, err := io.Copy(w, file); err != nil {
-		m.cfg.Log.Info("a file of a backup was not sent whole", "file", name, "err", err)
+		m.cfg.Log.Info("cannot send the complete backup file", "file", name, "err", err)
 		panic(http.ErrAbortHandler) // the reader must notice
 	}
 }

@@ -162,7 +162,7 @@ func (s *logShipper) readLocked() (read int, err error) {
 		}
 		at := slices.IndexFunc(s.m.cfg.Groups, func(g Group) bool { return g.ID() == span.Group })
 		if at < 0 {
-			return read, fmt.Errorf("there is no group %q", span.Group)
+			return read, fmt.Errorf("unknown Raft group %q", span.Group)
 		}
 
 		until, err := s.m.cfg.Groups[at].Entries(span.To, func(e fsm.Entry) error {
@@ -177,7 +177,7 @@ func (s *logShipper) readLocked() (read int, err error) {
 			return s.log.Add(i, e, blobs)
 		})
 		if errors.Is(err, raftnode.ErrCut) {
-			s.m.cfg.Log.Warn("entries of the log are gone that were not saved: a new backup is made", "err", err)
+			s.m.cfg.Log.Warn("log entries were compacted before they were backed up; creating a new backup", "err", err)
 			return read, s.skipLocked()
 		}
 		if err != nil {
@@ -301,7 +301,7 @@ func (s *logShipper) sent(segment *archive.Segment) {
 	}
 	s.sealed, s.spooled = s.sealed[1:], s.spooled-segment.Size()
 	if left := blobsMax - len(s.blobs); left < len(segment.Blobs) {
-		s.m.cfg.Log.Warn("too many new objects to save them each minute: the next backup does it", "left", len(segment.Blobs)-left)
+		s.m.cfg.Log.Warn("too many new objects for continuous backup; the next full backup will include them", "left", len(segment.Blobs)-left)
 		segment.Blobs = segment.Blobs[:left]
 	}
 	s.blobs = append(s.blobs, segment.Blobs...)
@@ -350,7 +350,7 @@ func (s *logShipper) recordOutcome(ctx context.Context, failure error) {
 	late := !s.failed.IsZero() && time.Since(s.failed) > logTimeout
 	s.mu.Unlock()
 	if failure != nil {
-		s.m.cfg.Log.Info("the log is saved later", "err", failure)
+		s.m.cfg.Log.Info("log backup postponed", "err", failure)
 	}
 	var plan fsm.BackupPlan
 	err := s.m.cfg.Control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil })
@@ -363,6 +363,6 @@ func (s *logShipper) recordOutcome(ctx context.Context, failure error) {
 		})
 	}
 	if err != nil {
-		s.m.cfg.Log.Debug("the plan does not say how the log is saved", "err", err)
+		s.m.cfg.Log.Debug("cannot record the log backup status", "err", err)
 	}
 }

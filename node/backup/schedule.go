@@ -58,7 +58,7 @@ func (m *Manager) backupIfDue(ctx context.Context) error {
 		return nil
 	}
 	if err := m.shipper.begin(ctx); err != nil {
-		m.cfg.Log.Info("the log is not saved yet", "err", err) // if the place is to blame, the backup fails too, and the plan says so
+		m.cfg.Log.Info("cannot back up the log yet", "err", err) // if the place is to blame, the backup fails too, and the plan says so
 	}
 	if recent(plan.Done, every, now) && !m.shipper.hasGap(plan) {
 		return nil
@@ -79,9 +79,9 @@ func (m *Manager) Planned(ctx context.Context, plan fsm.BackupPlan, progress fun
 	created, err := m.Create(ctx, plan, progress)
 	if err == nil {
 		if plan.Every > 0 {
-			progress("saving the log")
+			progress("backing up the log")
 			if late := m.flushLog(ctx); late != nil { // it is tried each minute anyway
-				m.cfg.Log.Info("the log is not saved yet", "err", late)
+				m.cfg.Log.Info("cannot back up the log yet", "err", late)
 			}
 		}
 		err = m.prune(ctx, plan, progress)

@@ -30,7 +30,7 @@ func (m *Manager) snapshot(ctx context.Context) (out []archive.State, held time.
 		select {
 		case <-time.After(barrierTimeout): // others get their turn
 		case <-ctx.Done():
-			return nil, held, errors.New("the states of the groups change too quickly to be read at one moment: upgrade all nodes, or try again when there is less to do")
+			return nil, held, errors.New("the Raft groups are changing too quickly for a consistent backup: upgrade all nodes, or try again under lower load")
 		}
 	}
 	return out, held, err

@@ -77,7 +77,7 @@ func Init(o InitOptions) (Initialised, error) {
 	case !errors.Is(err, os.ErrNotExist):
 		return Initialised{}, err
 	case dir.Exists("raft"):
-		return Initialised{}, fmt.Errorf("%w: %s holds Raft logs but no %s: it is a damaged node; choose another --hive-dir", nodedir.ErrUsed, o.Dir, nodedir.FileNode)
+		return Initialised{}, fmt.Errorf("%w: %s contains Raft logs but no %s, so it is damaged: choose another --hive-dir", nodedir.ErrUsed, o.Dir, nodedir.FileNode)
 	}
 	if err := dir.Create(); err != nil {
 		return Initialised{}, err
@@ -99,13 +99,13 @@ func (o *InitOptions) normalise() error {
 		o.Partitions = 1024
 	}
 	if o.Nodes < 1 || o.Nodes > 500 {
-		return fmt.Errorf("%w: --nodes %d: give 1 to 500", cluster.ErrBadInput, o.Nodes)
+		return fmt.Errorf("%w: --nodes %d: specify a value from 1 to 500", cluster.ErrBadInput, o.Nodes)
 	}
 	if o.IndexGroups < 1 || o.IndexGroups > 64 {
-		return fmt.Errorf("%w: --index-groups %d: give 1 to 64", cluster.ErrBadInput, o.IndexGroups)
+		return fmt.Errorf("%w: --index-groups %d: specify a value from 1 to 64", cluster.ErrBadInput, o.IndexGroups)
 	}
 	if o.Partitions < 16 || o.Partitions > 32768 || o.Partitions&(o.Partitions-1) != 0 {
-		return fmt.Errorf("%w: --partitions %d: give a power of two from 16 to 32768", cluster.ErrBadInput, o.Partitions)
+		return fmt.Errorf("%w: --partitions %d: specify a power of two from 16 to 32768", cluster.ErrBadInput, o.Partitions)
 	}
 	if err := errors.Join(cluster.CheckPlace(o.Region, o.Zone), nodedir.CheckBind(o.Bind), o.Limits.Validate(), nodedir.CheckDisks(o.Dir, o.Disks)); err != nil {
 		return err
@@ -129,7 +129,8 @@ func (o InitOptions) resume(dir nodedir.Dir, have nodedir.Config) (Initialised, 
 		return Initialised{}, err
 	}
 	if have.Name != o.Name || have.Region != o.Region || have.Zone != o.Zone || g.Nodes != o.Nodes {
-		return Initialised{}, fmt.Errorf("%w: an init of node %s in %s for %d nodes was begun here: repeat it with the same flags, or choose another directory",
+		return Initialised{}, fmt.Errorf("%w: initialization of node %s in %s for %d nodes is incomplete: "+
+			"repeat it with the same flags, or choose another directory",
 			nodedir.ErrUsed, have.Name, have.Zone, g.Nodes)
 	}
 	out := o.answer(dir, have, g)
@@ -253,7 +254,7 @@ func ProposeGenesis(ctx context.Context, dir nodedir.Dir, propose func(context.C
 			if ctx.Err() != nil {
 				return nil
 			}
-			return fmt.Errorf("found the cluster: %w", err)
+			return fmt.Errorf("bootstrap the cluster: %w", err)
 		}
 	}
 	return nil

@@ -72,7 +72,7 @@ func Join(ctx context.Context, o JoinOptions) (Joined, error) {
 	case !errors.Is(err, os.ErrNotExist):
 		return Joined{}, err
 	case dir.Exists("raft"):
-		return Joined{}, fmt.Errorf("%w: %s holds Raft logs but no %s: it is a damaged node; choose another --data-dir", nodedir.ErrUsed, o.Dir, nodedir.FileNode)
+		return Joined{}, fmt.Errorf("%w: %s contains Raft logs but no %s, so it is damaged: choose another --data-dir", nodedir.ErrUsed, o.Dir, nodedir.FileNode)
 	}
 	if err := dir.Create(); err != nil {
 		return Joined{}, err
@@ -119,7 +119,7 @@ func (o JoinOptions) find(ctx context.Context, token cluster.JoinToken) (hosts [
 	o.Progress("looking for cluster " + string(token.Cluster) + " by multicast")
 	found, tried, err := discover.Find(ctx, discover.Query{Interface: o.Interface})
 	if err != nil {
-		return nil, fmt.Errorf("nothing could be asked by multicast on %s: give the address of a member with --host HOST:%s, or another interface with --interface: %w",
+		return nil, fmt.Errorf("multicast discovery failed on %s: specify the address of a member with --host HOST:%s, or another interface with --interface: %w",
 			strings.Join(tried, ", "), cluster.Port, err)
 	}
 	for _, f := range found {
@@ -131,7 +131,8 @@ func (o JoinOptions) find(ctx context.Context, token cluster.JoinToken) (hosts [
 	if len(hosts) > 0 {
 		return hosts, nil
 	}
-	return nil, fmt.Errorf("no member of cluster %s answered a multicast question on %s: give the address of one with --host HOST:%s, or another interface with --interface",
+	return nil, fmt.Errorf("no member of cluster %s responded to multicast discovery on %s: "+
+		"specify the address of one with --host HOST:%s, or another interface with --interface",
 		token.Cluster, strings.Join(tried, ", "), cluster.Port)
 }
 
@@ -187,7 +188,7 @@ func (o JoinOptions) exchange(ctx context.Context, dir nodedir.Dir, token cluste
 		Advertise: o.Advertise, Caps: o.Caps, IndexGroups: answer.IndexGroups, SigningKey: answer.SigningKey, Seeds: answer.Seeds, Era: answer.Era,
 		Limits: o.Limits.ForNewNode(), Disks: disks,
 	}
-	o.Progress("joined: certificate, settings and keys are here")
+	o.Progress("joined: received the certificate, settings and keys")
 	return o.answer(cfg), dir.WriteJSON(nodedir.FileNode, cfg)
 }
 

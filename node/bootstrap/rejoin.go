@@ -26,7 +26,7 @@ func (o JoinOptions) reuse(ctx context.Context, have nodedir.Config, token clust
 			return err
 		})
 		if err != nil {
-			return false, fmt.Errorf("%s already holds node %s, whose membership cannot be confirmed: %w",
+			return false, fmt.Errorf("%s already contains node %s, whose membership cannot be confirmed: %w",
 				o.Dir, have.Name, err)
 		}
 		if member {
@@ -42,9 +42,9 @@ func (o JoinOptions) reuse(ctx context.Context, have nodedir.Config, token clust
 		return false, fmt.Errorf("%w, and %w: run `hive stop --hive-dir %s` and join again", membership.ErrEvicted, err, o.Dir)
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	o.Progress("keeping the objects of the node that this directory was")
+	o.Progress("keeping the objects of this directory's former node")
 	if err := lease.ClearHost(ctx, o.Dir, slog.New(slog.DiscardHandler)); err != nil {
-		return false, fmt.Errorf("stop the guests of the former node: %w", err)
+		return false, fmt.Errorf("stop the instances of the former node: %w", err)
 	}
 	return false, nodedir.Dir(o.Dir).Retire()
 }

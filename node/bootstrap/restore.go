@@ -100,7 +100,7 @@ func prepareRestore(d nodedir.Dir) error {
 		return err
 	}
 	if len(entries) > 0 && (!d.Exists(dirRestoring) || d.Exists(nodedir.FileNode)) {
-		return fmt.Errorf("%w: %s is not empty, and a backup is restored into an empty directory only: choose another --hive-dir", nodedir.ErrUsed, d)
+		return fmt.Errorf("%w: %s is not empty, and a restore requires an empty directory: choose another --hive-dir", nodedir.ErrUsed, d)
 	}
 	for _, e := range entries {
 		if err := os.RemoveAll(d.Path(e.Name())); err != nil {
@@ -235,7 +235,7 @@ func (r *restoration) control(m *fsm.Machine, end uint64) error {
 		return fmt.Errorf("raise the level of the new cluster: %w", err)
 	}
 	if err := applyOffline(m, &cmd); err != nil {
-		return fmt.Errorf("give the state to a new cluster: %w", err)
+		return fmt.Errorf("transfer the state to a new cluster: %w", err)
 	}
 	return r.copied(fsm.ControlGroup, fsm.Control, m, end)
 }

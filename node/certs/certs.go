@@ -45,7 +45,7 @@ func (s *Store) verify(node fsm.NodeID, roots *x509.CertPool) error {
 	leaf := s.Certificate().Leaf
 	_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: leaf.NotBefore.Add(time.Hour)})
 	if err == nil && leaf.Subject.CommonName != string(node) {
-		err = fmt.Errorf("it is of %s", leaf.Subject.CommonName)
+		err = fmt.Errorf("it was issued to %s", leaf.Subject.CommonName)
 	}
 	if err != nil {
 		return fmt.Errorf("%s is damaged: %w", s.dir.Path(nodedir.FileCert), err)
@@ -60,7 +60,7 @@ func (s *Store) CA() []byte { return *s.ca.Load() }
 func (s *Store) trust(ca []byte) error {
 	roots, err := peer.Authorities(ca)
 	if err != nil {
-		return fmt.Errorf("the cluster's record: %w", err)
+		return fmt.Errorf("cluster record: %w", err)
 	}
 	if err := s.dir.Write(nodedir.FileCA, ca, 0o644); err != nil {
 		return err

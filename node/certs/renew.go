@@ -95,7 +95,7 @@ func (r *Renewer) Renew(now time.Time) error {
 		if isFresh(leaf, names, now) {
 			return nil
 		}
-		return errors.New("this node does not know its cluster yet")
+		return errors.New("this node has not loaded its cluster record yet")
 	}
 	// The new certificate must be one that this node itself accepts after a restart.
 	if err := r.cfg.Store.trust(slices.Concat(c.CA, caRotation.Known)); err != nil {

@@ -78,7 +78,7 @@ func (s *SSHSigner) Run(ctx context.Context) error {
 			_, err = s.KeySigner()
 		}
 		if err != nil && ctx.Err() == nil {
-			s.Log.Warn("the signer of SSH keys is not ready; a login tries again", "err", err)
+			s.Log.Warn("the SSH key signer is not ready; will retry at the next login", "err", err)
 		}
 		select {
 		case <-changed:

@@ -84,7 +84,7 @@ func (m *Manager) changeDisk(store *shard.Store, in admin.DiskChange) error {
 		return m.addDisk(store, in.Dir, have, at)
 	case admin.DiskRemove:
 		if at < 0 {
-			return fmt.Errorf("%s is no disk of this node: see `hive disk list`", in.Dir)
+			return fmt.Errorf("%s is not a disk of this node: see `hive disk list`", in.Dir)
 		}
 		if !have[at].Leaving {
 			if err := store.MayLeave(have[at].Spec(m.cfg.Dir).Dir); err != nil {
@@ -118,7 +118,7 @@ func (m *Manager) addDisk(store *shard.Store, dir string, have []nodedir.Disk, a
 			disk, at = nodedir.Disk{Dir: dir, ID: id, Leaving: have[known].Leaving}, known
 		} else {
 			if at >= 0 && !mounted(dir) {
-				return fmt.Errorf("%s is to have a disk, and nothing is mounted there: mount one first. To do without it: hive disk remove %s", dir, dir)
+				return fmt.Errorf("no disk is mounted at %s: mount it, or remove it with: hive disk remove %s", dir, dir)
 			}
 			if disk, err = nodedir.NewDisk(dir, rand.Reader); err != nil {
 				return err
@@ -176,7 +176,7 @@ func (m *Manager) drain(ctx context.Context, store *shard.Store, d nodedir.Disk)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.cfg.Log.Info("a disk is no longer used", "dir", d.Spec(m.cfg.Dir).Dir)
+	m.cfg.Log.Info("disk removed", "dir", d.Spec(m.cfg.Dir).Dir)
 	return m.cfg.Dir.ChangeDisks(func(all []nodedir.Disk) []nodedir.Disk {
 		return slices.DeleteFunc(all, func(x nodedir.Disk) bool { return x.Dir == d.Dir && x.ID == d.ID })
 	})

@@ -59,7 +59,7 @@ func (u *Unreadable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		last.Error = err.Error()
 	}
 	if err := out.Encode(last); err != nil {
-		u.Log.Info("the list of what cannot be read was not sent whole", "err", err)
+		u.Log.Info("cannot send the complete list of unreadable data", "err", err)
 	}
 }
 

@@ -83,7 +83,7 @@ func (l *Host) extend(ctx context.Context) {
 			err = nil
 		}
 		if err != nil && !failing && ctx.Err() == nil {
-			l.cfg.Log.Error("the leases of guests cannot be extended", "err", err)
+			l.cfg.Log.Error("cannot extend instance leases", "err", err)
 		}
 		if failing = err != nil; !failing && !l.dormant.Load() {
 			l.noteGrants(s)
@@ -120,7 +120,7 @@ func (l *Host) report() {
 	l.reannounce()
 	if unleased != (was != nil) {
 		if err := l.cfg.Announce(func(m *gossip.Meta) { m.Unleased = unleased }); err != nil {
-			l.cfg.Log.Warn("other nodes may learn late of this node's lease", "err", err)
+			l.cfg.Log.Warn("other nodes may see this node's lease with a delay", "err", err)
 		}
 	}
 	if !unleased {

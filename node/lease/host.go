@@ -167,7 +167,7 @@ func (l *Host) install(ctx context.Context, step leaseStep, until time.Duration)
 		err = l.startKeeper()
 	}
 	if err != nil {
-		l.cfg.Log.Warn("guests are fenced if the daemon or the quorum fails", "err", err)
+		l.cfg.Log.Warn("instances will be fenced if the daemon fails or quorum is lost", "err", err)
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func (l *Host) Run(ctx context.Context) error {
 		wait := tick.After(RenewEvery)
 		switch {
 		case err == nil && lost:
-			l.cfg.Log.Info("this node acts for its instances again")
+			l.cfg.Log.Info("this node has resumed managing its instances")
 			lost = false
 		case err == nil && idle:
 			wait = tick.After(time.Minute)
@@ -207,7 +207,7 @@ func (l *Host) Run(ctx context.Context) error {
 			l.noteFailure(err)
 			if !l.holds() && !lost && !errors.Is(err, errStrays) {
 				lost = true
-				l.cfg.Log.Warn("this node cannot renew its lease: guests without a lease of their own are fenced", "err", err)
+				l.cfg.Log.Warn("this node cannot renew its lease; fencing instances that have no lease of their own", "err", err)
 				l.reannounce()
 			}
 		}
@@ -240,7 +240,7 @@ func (l *Host) awaitNewTerms(ctx context.Context, due <-chan time.Time) {
 }
 
 // errStrays means that guests still run here that belong elsewhere by now.
-var errStrays = errors.New("instances that other nodes have started still run here")
+var errStrays = errors.New("instances restarted on other nodes are still running on this node")
 
 // renew renews the lease if one is needed. idle reports that nothing changes before the state does.
 func (l *Host) renew(ctx context.Context) (idle bool, err error) {
@@ -378,7 +378,7 @@ func (l *Host) leave(ctx context.Context) error {
 		return err
 	}
 	if err := l.cfg.Control.Propose(ctx, cmd); err != nil {
-		l.cfg.Log.Warn("the others do not know that this node stops on purpose: they may soon start its instances", "err", err)
+		l.cfg.Log.Warn("cannot announce the planned shutdown; other nodes may soon restart this node's instances", "err", err)
 		return nil
 	}
 	return l.install(ctx, l.last, began+max(away, l.last.state.Term))

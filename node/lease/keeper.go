@@ -43,7 +43,7 @@ func RunKeeper(ctx context.Context, dir nodedir.Dir, daemon string, log *slog.Lo
 			return nil
 		}
 		if err != nil && !failing {
-			log.Error("the leases of guests cannot be extended", "err", err)
+			log.Error("cannot extend instance leases", "err", err)
 		}
 		failing = err != nil
 		select {
@@ -93,7 +93,7 @@ func (l *Host) startKeeper() error {
 	go func() {
 		defer l.keeping.Store(false)
 		if err := cmd.Wait(); err != nil {
-			l.cfg.Log.Warn("the lease keeper has failed and is restarted", "err", err, "log", log.Name())
+			l.cfg.Log.Warn("the lease keeper failed; restarting it", "err", err, "log", log.Name())
 		}
 	}()
 	return nil

@@ -21,7 +21,7 @@ import (
 // Errors that a caller can act on.
 var (
 	ErrReplaced = errors.New("the leases belong to another daemon, or to none")
-	ErrRemoved  = errors.New("this node is not a member of the cluster any more")
+	ErrRemoved  = errors.New("this node is no longer a member of the cluster")
 	ErrUnshared = errors.New("the leases cannot be shared with the lease keeper")
 )
 

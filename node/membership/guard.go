@@ -139,8 +139,8 @@ func (g *Guard) Evict(era int64) {
 	}
 	defer g.cfg.Stop()
 	why, err := g.cfg.Dir.Supersede(era)
-	g.cfg.Log.Error("stopping this node and its guests", "reason", why)
+	g.cfg.Log.Error("stopping this node and its instances", "reason", why)
 	if err != nil {
-		g.cfg.Log.Error("cannot record that this node is no member: do not start it again", "err", err)
+		g.cfg.Log.Error("cannot record that this node was removed: do not start it again", "err", err)
 	}
 }

@@ -37,7 +37,7 @@ func AdvertiseAddress(bind, advertise string) (string, error) {
 		return ok && n.IP.To4() != nil && n.IP.IsGlobalUnicast()
 	})
 	if i < 0 {
-		return "", errors.New("this machine has no address that others could reach: give one with --advertise")
+		return "", errors.New("this host has no address that other nodes can reach: specify one with --advertise")
 	}
 	return addrs[i].(*net.IPNet).IP.String(), nil
 }
@@ -56,7 +56,7 @@ func CheckLocalAddress(bind string) error {
 	}
 	l, err := net.Listen("tcp", net.JoinHostPort(bind, "0"))
 	if err != nil {
-		return fmt.Errorf("%w: this machine has no address %s, so the node could not start", cluster.ErrBadInput, bind)
+		return fmt.Errorf("%w: this host has no address %s, so the node would fail to start", cluster.ErrBadInput, bind)
 	}
 	return l.Close()
 }

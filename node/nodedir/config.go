@@ -75,10 +75,10 @@ type Logging struct {
 func (l Logging) Validate() error {
 	var level slog.Level
 	if l.Level != "" && level.UnmarshalText([]byte(l.Level)) != nil {
-		return fmt.Errorf("%w: log level %q: give debug, info, warn or error", cluster.ErrBadInput, l.Level)
+		return fmt.Errorf("%w: invalid log level %q: expected debug, info, warn or error", cluster.ErrBadInput, l.Level)
 	}
 	if !slices.Contains([]string{"", "text", "json"}, l.Format) {
-		return fmt.Errorf("%w: log format %q: give text or json", cluster.ErrBadInput, l.Format)
+		return fmt.Errorf("%w: invalid log format %q: expected text or json", cluster.ErrBadInput, l.Format)
 	}
 	return nil
 }

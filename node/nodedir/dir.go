@@ -117,13 +117,13 @@ func (d Dir) Create() error {
 func (d Dir) Lock() (unlock func() error, err error) {
 	f, err := os.OpenFile(d.Path(fileLock), os.O_CREATE|os.O_RDWR, 0o600)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%s is not a node's directory: begin with `hive init` or `hive join`", d)
+		return nil, fmt.Errorf("%s is not a Hive data directory: run `hive init` or `hive join` first", d)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(fmt.Errorf("%w: another daemon runs on %s", ErrUsed, d), f.Close())
+		return nil, errors.Join(fmt.Errorf("%w: another daemon is using %s", ErrUsed, d), f.Close())
 	}
 	return f.Close, nil
 }

@@ -31,15 +31,15 @@ func CheckDisks(own string, dirs []string) error {
 		info, err := os.Stat(dir)
 		switch {
 		case !filepath.IsAbs(dir):
-			return fmt.Errorf("%w: disk %s: give the whole path", cluster.ErrBadInput, dir)
+			return fmt.Errorf("%w: disk %s: specify an absolute path", cluster.ErrBadInput, dir)
 		case errors.Is(err, os.ErrNotExist) && dir != own:
-			return fmt.Errorf("%w: disk %s: there is no such directory: mount the disk there first", cluster.ErrBadInput, dir)
+			return fmt.Errorf("%w: disk %s: no such directory: mount the disk there first", cluster.ErrBadInput, dir)
 		case err != nil && dir != own:
 			return fmt.Errorf("%w: disk %s: %w", cluster.ErrBadInput, dir, err)
 		case err == nil && !info.IsDir():
-			return fmt.Errorf("%w: disk %s: give the directory where the disk is mounted", cluster.ErrBadInput, dir)
+			return fmt.Errorf("%w: disk %s: specify the directory where the disk is mounted", cluster.ErrBadInput, dir)
 		case slices.Contains(dirs[:i], dir):
-			return fmt.Errorf("%w: disk %s is given twice", cluster.ErrBadInput, dir)
+			return fmt.Errorf("%w: disk %s is specified more than once", cluster.ErrBadInput, dir)
 		}
 	}
 	return nil
@@ -93,7 +93,7 @@ func (c *Config) RelocateDisks(dirs []string) error {
 		}
 		i := slices.IndexFunc(c.Disks, func(d Disk) bool { return d.ID == id })
 		if i < 0 {
-			return fmt.Errorf("--disk %s: it is none of this node's disks: start the node without it, and then use `hive disk add %s`", dir, dir)
+			return fmt.Errorf("--disk %s: it is not one of this node's disks: start the node without it, and then use `hive disk add %s`", dir, dir)
 		}
 		c.Disks[i].Dir = dir
 	}

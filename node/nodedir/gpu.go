@@ -25,7 +25,7 @@ func ParseGPUs(text string) (out GPUs, err error) {
 	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' }) {
 		family, address, ok := strings.Cut(strings.ToLower(word), "@")
 		if !ok {
-			return nil, fmt.Errorf("%q: give FAMILY@ADDRESS, such as g4dn@0000:3b:00.0", word)
+			return nil, fmt.Errorf("%q: expected FAMILY@ADDRESS, such as g4dn@0000:3b:00.0", word)
 		}
 		out = append(out, GPU{family, address})
 	}
@@ -53,13 +53,13 @@ func (all GPUs) Addresses() (out []string) {
 func (all GPUs) Validate() error {
 	for i, g := range all {
 		if !slices.Contains(ec2.GPUFamilies(), g.Family) {
-			return fmt.Errorf("%w: %q is no family of instance types with GPUs: give one of %s", cluster.ErrBadInput, g.Family, strings.Join(ec2.GPUFamilies(), ", "))
+			return fmt.Errorf("%w: %q is not a GPU instance family: specify one of %s", cluster.ErrBadInput, g.Family, strings.Join(ec2.GPUFamilies(), ", "))
 		}
 		if err := vfio.CheckAddress(g.Address); err != nil {
-			return fmt.Errorf("%w: %w: `lspci -D` lists them", cluster.ErrBadInput, err)
+			return fmt.Errorf("%w: %w: `lspci -D` lists the devices", cluster.ErrBadInput, err)
 		}
 		if slices.Contains(all[:i].Addresses(), g.Address) {
-			return fmt.Errorf("%w: the device %s is named twice", cluster.ErrBadInput, g.Address)
+			return fmt.Errorf("%w: the device %s is specified more than once", cluster.ErrBadInput, g.Address)
 		}
 	}
 	return nil

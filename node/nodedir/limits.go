@@ -84,14 +84,14 @@ func HostLimits() (Limits, error) { return Limits{}.WithDefaults() }
 
 func (l Limits) Validate() error {
 	if l.VCPUs < 0 || l.MemoryMiB < 0 || l.VXLANPort < 0 || l.VXLANPort > 65535 {
-		return fmt.Errorf("limits of a node must not be negative: %+v", l)
+		return fmt.Errorf("node limits must not be negative: %+v", l)
 	}
 	for _, arch := range l.Emulate {
 		if arch == qemu.HostArch() {
-			return fmt.Errorf("%w: %s is this host's own architecture, so its guests need no emulation", cluster.ErrBadInput, arch)
+			return fmt.Errorf("%w: %s is this host's native architecture and needs no emulation", cluster.ErrBadInput, arch)
 		}
 		if arch != qemu.X86 && arch != qemu.ARM {
-			return fmt.Errorf("%w: instances cannot have the architecture %q: give %s or %s", cluster.ErrBadInput, arch, qemu.X86, qemu.ARM)
+			return fmt.Errorf("%w: unsupported architecture %q: specify %s or %s", cluster.ErrBadInput, arch, qemu.X86, qemu.ARM)
 		}
 	}
 	return l.GPUs.Validate()

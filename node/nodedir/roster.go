@@ -49,11 +49,10 @@ func (d Dir) Supersede(era int64) (why string, err error) {
 			return err
 		}
 		if era > cfg.Era {
-			why = "the cluster has lost its quorum and was recovered without this node at " +
+			why = "the cluster lost quorum and was recovered without this node at " +
 				time.Unix(era, 0).UTC().Format(time.RFC3339)
 		}
-		why += fmt.Sprintf(": run `hive join` with a new token on this directory (%s). "+
-			"It keeps the objects that were here", d)
+		why += fmt.Sprintf(": run `hive join` with a new token on this directory (%s). Its objects are preserved", d)
 		cfg.Superseded = why
 		return d.WriteJSON(FileNode, cfg)
 	})

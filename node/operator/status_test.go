@@ -45,7 +45,7 @@ func TestStatusNamesALostKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, err := r.Status(t.Context(), false)
-	want := "key 3 of account " + string(operatortest.First) + " in the key store does not open"
+	want := "key 3 of account " + string(operatortest.First) + " in the key store cannot be decrypted"
 	if err != nil || !slices.Contains(s.Warnings, want) {
 		t.Errorf("%q, %v", s.Warnings, err)
 	}

@@ -40,7 +40,7 @@ func (p *Port) authenticated(next http.Handler) http.Handler {
 		}
 		node, ok := Node(r)
 		if !ok {
-			http.Error(w, "this port is for the cluster's nodes: it needs a node's certificate", http.StatusUnauthorized)
+			http.Error(w, "this port is for cluster nodes and requires a node certificate", http.StatusUnauthorized)
 			return
 		}
 		if !p.cfg.Admit(node) {

@@ -25,7 +25,7 @@ const ProtoHTTP = "http/1.1"
 // Errors of the port.
 var (
 	ErrUnknownNode = errors.New("no address is known for the node")
-	ErrWrongNode   = errors.New("the certificate at the other end is not that node's")
+	ErrWrongNode   = errors.New("the peer certificate does not belong to the expected node")
 )
 
 // Identity is a node's certificate and the authorities that it trusts. Both can be replaced while the node runs.
@@ -140,7 +140,7 @@ func (p *Port) Run(ctx context.Context, handler http.Handler) error {
 	}
 	work.Go(func() {
 		if err := server.Serve(p.http); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-			p.cfg.Log.Error("cluster port's HTTP server ended", "err", err)
+			p.cfg.Log.Error("cluster port's HTTP server stopped", "err", err)
 		}
 	})
 	work.Go(func() { p.accept(ctx) })

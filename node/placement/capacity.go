@@ -29,7 +29,7 @@ func (s *Shards) announceCapacity(ctx context.Context, store *shard.Store) error
 		differs := func(a, b int64) bool { return max(a, b)-min(a, b) > capacity/20 }
 		if known := self.Meta; ok && h.Total > 0 && (differs(known.Holds, capacity) || differs(known.Disk, free) || (known.Disk == 0) != (free == 0)) {
 			if err := s.cfg.Announce(func(m *gossip.Meta) { m.Holds, m.Disk = capacity, free }); err != nil && ctx.Err() == nil {
-				s.cfg.Log.Debug("the others do not know yet how much room there is here", "err", err)
+				s.cfg.Log.Debug("cannot publish this node's free space yet", "err", err)
 			}
 		}
 		select {

@@ -47,7 +47,7 @@ func (s *Shards) planPartitions(v *fsm.View) (*fsm.InstallPartitions, error) {
 	c, _ := fsm.TheCluster(v)
 	nodes := objectNodes(v)
 	if len(nodes) == 0 {
-		return nil, errors.New("no node of the cluster has the capability s3: objects have nowhere to be")
+		return nil, errors.New("cannot store objects: no node in the cluster has the s3 capability")
 	}
 	shard.Weigh(nodes, shard.Sizes(nil, idsOf(nodes), s.capacityOf))
 	return shard.PlanFirst(nodes, shard.ProfileFor(len(nodes)), c.Partitions)

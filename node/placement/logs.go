@@ -115,7 +115,7 @@ func (l *Logs) planLogs(ctx context.Context) (status ebs.LogCare, err error) {
 			return status, err
 		}
 		if plan.Move != nil {
-			l.cfg.Log.Info("a volume's log gets a copy on another node", "volume", plan.ID, "to", plan.Move.To, "from", plan.Move.From)
+			l.cfg.Log.Info("adding a volume log replica on another node", "volume", plan.ID, "to", plan.Move.To, "from", plan.Move.From)
 		}
 	}
 	return status, nil

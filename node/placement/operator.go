@@ -53,7 +53,7 @@ func (s *Shards) Growth(v *fsm.View) (fsm.Command, error) {
 	}
 	plan, err := shard.PlanGrowth(table, members, to, s.cfg.Gossip.Alive)
 	if err != nil {
-		return nil, fmt.Errorf("all nodes have to be alive: %w", err)
+		return nil, fmt.Errorf("all nodes must be alive: %w", err)
 	}
 	return plan, nil
 }
@@ -69,15 +69,15 @@ func (s *Shards) Cold(v *fsm.View) (fsm.Command, error) {
 	_, grows := table.Growth(len(members))
 	switch {
 	case table.Cold != nil:
-		return nil, errors.New("the cluster has cold places already")
+		return nil, errors.New("the cluster already has cold shard slots")
 	case grows:
-		return nil, errors.New("give all objects their shards first: `hive placement grow`")
+		return nil, errors.New("apply the full erasure coding profile first: run `hive placement grow`")
 	case !ok:
-		return nil, errors.New("cold places need 8 nodes that keep objects, or 9 in three zones, with the zones of about equal size: join others first")
+		return nil, errors.New("cold shard slots require 8 object storage nodes, or 9 in three zones, with zones of similar size: add nodes first")
 	}
 	for _, m := range members {
 		if !s.cfg.Gossip.Alive(m.ID) {
-			return nil, fmt.Errorf("all nodes have to be alive, and %s is not", m.ID)
+			return nil, fmt.Errorf("all nodes must be alive, but %s is not", m.ID)
 		}
 	}
 	return shard.PlanCold(table, members, to)

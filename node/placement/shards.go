@@ -117,7 +117,7 @@ func (s *Shards) assignSlots(ctx context.Context, table *shard.Table, absent *do
 	if err := cluster.Propose(ctx, s.cfg.Control, plan); err != nil {
 		return err
 	}
-	s.cfg.Log.Info("a node has left or does not come back: its places for objects go to others, where there are some that have none", "partitions", len(plan.Fills))
+	s.cfg.Log.Info("a node was removed or is still down; reassigning its shard slots to eligible nodes", "partitions", len(plan.Fills))
 	return nil
 }
 
@@ -149,13 +149,13 @@ func (s *Shards) rebalance(ctx context.Context, table *shard.Table, members []sh
 		if err := s.cfg.Control.ProposeEverywhere(ctx, plan); err != nil {
 			return err
 		}
-		s.cfg.Log.Info("places for objects move to other nodes", "partitions", len(plan.Moves))
+		s.cfg.Log.Info("moving shard slots to other nodes", "partitions", len(plan.Moves))
 		return nil
 	}
 	if busy || !desired.Spread && len(back) == 0 {
 		return nil
 	}
-	s.cfg.Log.Info("the places for objects are spread over the nodes")
+	s.cfg.Log.Info("shard slots are balanced across the nodes")
 	return s.changePlacing(ctx, func(p *fsm.Placing) {
 		p.Spread = false
 		p.Replaced = slices.DeleteFunc(p.Replaced, func(id fsm.NodeID) bool { return slices.Contains(back, id) })
@@ -189,7 +189,7 @@ func (s *Shards) rebuildSlots(ctx context.Context, store *shard.Store, table *sh
 	if len(given) == 0 {
 		return nil
 	}
-	s.cfg.Log.Info("this node has got places of others: it copies their shards, or makes them from the rest", "partitions", len(given))
+	s.cfg.Log.Info("this node was assigned new shard slots; copying or rebuilding their shards", "partitions", len(given))
 	select {
 	case <-time.After(commitTime):
 	case <-ctx.Done():
@@ -201,7 +201,7 @@ func (s *Shards) rebuildSlots(ctx context.Context, store *shard.Store, table *sh
 	if err := cluster.Propose(ctx, s.cfg.Control, &fsm.SettlePartitions{Settled: given, Node: s.cfg.Node}); err != nil {
 		return fmt.Errorf("settle %d partitions: %w", len(given), err)
 	}
-	s.cfg.Log.Info("the shards of all places are here", "partitions", len(given))
+	s.cfg.Log.Info("all shard slots on this node are populated", "partitions", len(given))
 	return nil
 }
 
@@ -232,7 +232,7 @@ func (l *ownedSlots) release(ctx context.Context, store *shard.Store, table *sha
 		if err != nil {
 			return err
 		}
-		l.s.cfg.Log.Info("shards deleted whose places others have now", "places", lost, "shards", left)
+		l.s.cfg.Log.Info("deleted the shards of reassigned slots", "places", lost, "shards", left)
 	}
 	l.held = held
 	return nil
@@ -281,10 +281,10 @@ func (s *Shards) recordReplaced(ctx context.Context, table *shard.Table, plan *f
 		return false, nil
 	}
 	slices.Sort(replaced)
-	s.cfg.Log.Warn("nodes have been dead for long: others get their places for objects", "nodes", fmt.Sprint(replaced))
+	s.cfg.Log.Warn("reassigning the shard slots of nodes that have been down too long", "nodes", fmt.Sprint(replaced))
 	err := s.changePlacing(ctx, func(p *fsm.Placing) { p.Replaced = append(p.Replaced, replaced...) })
 	if errors.Is(err, fsm.ErrNewer) {
-		s.cfg.Log.Info("that waits until all nodes are upgraded", "cause", err)
+		s.cfg.Log.Info("shard slot reassignment is postponed until all nodes are upgraded", "cause", err)
 		return true, nil
 	}
 	return true, err

@@ -60,9 +60,10 @@ func Apply(dir nodedir.Dir, node *nodedir.Config, groups []raftnode.Config, log 
 			order.Done[id], err = raftnode.SetAside(cfg.Dir)
 		}
 		if err != nil {
-			return fmt.Errorf("begin a new era: %w", err)
+			return fmt.Errorf("start a new recovery generation: %w", err)
 		}
-		log.Warn("the group begins a new era", "group", id, "goes_on_with", order.Heads[id], "old_log", order.Done[id])
+		log.Warn("Raft group is starting a new recovery generation",
+			"group", id, "goes_on_with", order.Heads[id], "old_log", order.Done[id])
 		if err := dir.WriteJSON(fileRecovery, order); err != nil {
 			return err
 		}
@@ -86,10 +87,10 @@ func (c *Coordinator) Finish(ctx context.Context) error {
 		failed := c.cfg.Registry.Recover(attempt, order.Era, order.Lost)
 		cancel()
 		if failed == nil {
-			c.cfg.Log.Warn("the cluster has recovered without a quorum", "era", order.Era, "lost", order.Lost)
+			c.cfg.Log.Warn("the cluster has recovered from quorum loss", "era", order.Era, "lost", order.Lost)
 			break
 		}
-		c.cfg.Log.Warn("lost members are not removed yet", "err", failed)
+		c.cfg.Log.Warn("cannot remove lost members yet", "err", failed)
 		select {
 		case <-time.After(retryEvery):
 		case <-ctx.Done():
@@ -120,7 +121,7 @@ func (c *Coordinator) Run(ctx context.Context) error {
 			if err == nil || ctx.Err() != nil {
 				return nil // the node ends
 			}
-			c.cfg.Log.Warn("the cluster has begun a new era, and this node cannot follow yet", "era", m.Meta.Era, "told_by", m.Node, "err", err)
+			c.cfg.Log.Warn("this node cannot join the cluster's new recovery generation yet", "era", m.Meta.Era, "told_by", m.Node, "err", err)
 		}
 		select {
 		case <-changed:
@@ -137,7 +138,7 @@ func (c *Coordinator) Run(ctx context.Context) error {
 }
 
 // errEraPending is the answer of a node that cannot say yet who belongs to its era.
-var errEraPending = errors.New("it does not know its members yet")
+var errEraPending = errors.New("its membership is not known yet")
 
 // enterEra follows into the era of another node if the cluster still lists this node. Otherwise this node ends for good, because its
 // data is that of a cluster that does not exist any more.

@@ -96,7 +96,7 @@ func (c *Coordinator) survey(ctx context.Context) (survivors []logEnds, lost []f
 			if id == c.cfg.Node {
 				answers[i], errs[i] = c.logEnds()
 			} else if err := httpjson.Get(ctx, c.cfg.Client, "https://"+string(id)+"/recovery", &answers[i]); err != nil {
-				errs[i] = fmt.Errorf("%s is alive but does not tell its log: %w", id, err)
+				errs[i] = fmt.Errorf("%s is alive but did not report its log position: %w", id, err)
 			}
 		})
 	}
@@ -118,7 +118,7 @@ func (c *Coordinator) awaitSuspects(ctx context.Context) error {
 		case <-changed:
 		case <-time.After(time.Second): // a suspicion ends without a signal
 		case <-ctx.Done():
-			return fmt.Errorf("%s does not answer always: mend the network to it, or stop it", c.cfg.Gossip.Members()[i].Node)
+			return fmt.Errorf("%s responds only intermittently: fix its network connection, or stop it", c.cfg.Gossip.Members()[i].Node)
 		}
 	}
 }
@@ -144,9 +144,9 @@ func (c *Coordinator) Plan(ctx context.Context) (out admin.Recovery, err error) 
 	}
 	switch {
 	case out.NothingWrong:
-		out.Refused = "every Raft group has a leader: nothing has to be recovered. A node that is gone for good leaves with `hive node remove NODE --force`"
+		out.Refused = "every Raft group has a leader: no recovery is needed. Remove a permanently lost node with `hive node remove NODE --force`"
 	case len(lost) == 0:
-		out.Refused = "all members are alive: they will elect a leader by themselves"
+		out.Refused = "all members are alive: they will elect a leader automatically"
 	}
 	return out, c.losses(&out)
 }

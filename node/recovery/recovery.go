@@ -87,7 +87,7 @@ func (c *Coordinator) Begin(ctx context.Context, lost []fsm.NodeID) error {
 	}
 	slices.Sort(lost)
 	if now := slices.Sorted(slices.Values(plan.Lost)); !slices.Equal(now, lost) {
-		return fmt.Errorf("other nodes are lost now than before (%v, not %v): look at the plan again", now, lost)
+		return fmt.Errorf("the set of lost nodes has changed (now %v, was %v): review the plan again", now, lost)
 	}
 	survivors, _, err := c.survey(ctx)
 	if err != nil {
@@ -112,7 +112,8 @@ func (c *Coordinator) Begin(ctx context.Context, lost []fsm.NodeID) error {
 				if !begin {
 					return fmt.Errorf("nothing was changed: %w", err)
 				}
-				c.cfg.Log.Warn("a survivor was not told to begin, and follows by itself", "node", s.Node, "err", err)
+				c.cfg.Log.Warn("cannot notify a surviving node; it will follow automatically",
+					"node", s.Node, "err", err)
 			}
 		}
 	}
@@ -160,11 +161,11 @@ func (c *Coordinator) serveOrder(w http.ResponseWriter, r *http.Request) {
 
 func (c *Coordinator) checkOrder(order recoveryOrder) error {
 	if order.Era <= c.cfg.Era {
-		return fmt.Errorf("era %d has begun here already", c.cfg.Era)
+		return fmt.Errorf("recovery generation %d has already started on this node", c.cfg.Era)
 	}
 	for _, id := range order.Lost {
 		if c.cfg.Gossip.Alive(id) {
-			return fmt.Errorf("%s is not lost: it is alive for %s", id, c.cfg.Node)
+			return fmt.Errorf("%s is not lost: it is reachable from %s", id, c.cfg.Node)
 		}
 	}
 	for _, g := range c.cfg.Groups {
@@ -172,5 +173,5 @@ func (c *Coordinator) checkOrder(order recoveryOrder) error {
 			return nil
 		}
 	}
-	return errors.New("every Raft group has a leader: nothing has to be recovered")
+	return errors.New("every Raft group has a leader: no recovery is needed")
 }

@@ -16,7 +16,7 @@ import (
 // that keys have leaked, possibly with one that is still being distributed, so it always gets a fresh key.
 func (ro *Rotator) Rotate(d *fsm.Draft, kind fsm.KeyKind, endSessions bool) (replaced bool, err error) {
 	if ro.strategyFor(kind) == nil {
-		return false, fmt.Errorf("there are no keys of the kind %q: see `hive key list`", kind)
+		return false, fmt.Errorf("unknown key type %q: see `hive key list`", kind)
 	}
 	r, _ := fsm.KeyRotations.Read(d, kind)
 	hasty := endSessions && kind == fsm.KeySeal
@@ -87,11 +87,11 @@ func (ro *Rotator) Keys(ctx context.Context) ([]admin.Key, error) {
 func keyStepText(s fsm.KeyStep) string {
 	return map[fsm.KeyStep]string{
 		fsm.KeySettled: "done",
-		fsm.KeyWanted:  "waits for its turn",
-		fsm.KeyAccept:  "all nodes get the new key",
-		fsm.KeyUse:     "all nodes use the new key",
-		fsm.KeyRenew:   "what the old key protects gets the new one",
-		fsm.KeyRest:    "the old key opens sessions until they end",
-		fsm.KeyDrop:    "all nodes forget the old key",
+		fsm.KeyWanted:  "waiting for another rotation",
+		fsm.KeyAccept:  "distributing the new key",
+		fsm.KeyUse:     "switching to the new key",
+		fsm.KeyRenew:   "re-encrypting or re-signing with the new key",
+		fsm.KeyRest:    "waiting for old sessions to expire",
+		fsm.KeyDrop:    "removing the old key",
 	}[s]
 }

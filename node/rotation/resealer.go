@@ -40,7 +40,7 @@ func (r resealer) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.log.Info("keys of data are sealed with the newest keys of their accounts", "count", count)
+		r.log.Info("data keys re-encrypted with the latest account keys", "count", count)
 	}
 }
 

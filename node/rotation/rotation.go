@@ -198,7 +198,7 @@ func (ro *Rotator) Run(ctx context.Context) error {
 		changed, led, seen := ro.cfg.Control.Changed(fsm.KeyRotations, fsm.ClusterTable), ro.cfg.Control.LeaderChanged(), ro.cfg.Gossip.Changed()
 		pause, err := ro.reconcile(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, fsm.ErrConflict) {
-			ro.cfg.Log.Warn("a rotation of keys does not go on: it is tried again", "err", err)
+			ro.cfg.Log.Warn("key rotation is stalled; will retry", "err", err)
 			pause = retryEvery
 		}
 		var again <-chan time.Time
@@ -310,7 +310,7 @@ func (ro *Rotator) queryMembers(ctx context.Context, members []fsm.NodeID) map[f
 				reports = ro.ownKeys()
 			} else {
 				if err := httpjson.Get(ctx, ro.cfg.Client, "https://"+string(id)+"/keys", &reports); err != nil {
-					ro.cfg.Log.Debug("a node does not say which keys it has", "node", id, "err", err)
+					ro.cfg.Log.Debug("cannot query a node's keys", "node", id, "err", err)
 					return
 				}
 			}

@@ -62,7 +62,7 @@ func (s sealKeys) install(keys []byte) error {
 }
 
 // errNoSealKey means that no node that answers has the new seal key.
-var errNoSealKey = errors.New("no node that runs has the new seal key: start the others")
+var errNoSealKey = errors.New("no running node has the new seal key: start the other nodes")
 
 func (s sealKeys) Apply(ctx context.Context, _ fsm.Cluster, r fsm.KeyRotation) error {
 	if r.Known == nil { // the first rotation has not begun
@@ -112,7 +112,7 @@ func (s sealKeys) fetch(ctx context.Context, r fsm.KeyRotation) ([]byte, error) 
 		}
 		if err := httpjson.Get(ctx, s.ro.cfg.Client, "https://"+string(id)+"/keys/seal", &keys); err != nil {
 			lost = false
-			s.ro.cfg.Log.Debug("a node does not give the seal key", "node", id, "err", err)
+			s.ro.cfg.Log.Debug("cannot fetch the seal key from a node", "node", id, "err", err)
 			continue
 		}
 		for key := range slices.Chunk(keys, seal.KeySize) {
@@ -124,7 +124,7 @@ func (s sealKeys) fetch(ctx context.Context, r fsm.KeyRotation) ([]byte, error) 
 	if !lost {
 		return nil, errNoSealKey
 	}
-	s.ro.cfg.Log.Warn("the new seal key is lost with the node that made it: there will be another")
+	s.ro.cfg.Log.Warn("the new seal key was lost with the node that generated it; generating another")
 	return nil, errors.Join(s.restart(ctx, r), fsm.ErrConflict) // the records have changed, and the next look goes by them
 }
 
@@ -193,10 +193,10 @@ func (s sealKeys) renewAll(ctx context.Context) error {
 			}
 			from, count = at, count+len(batch.Values)
 		case from == fsm.SealedPlace{}:
-			s.ro.cfg.Log.Info("all secrets have the new seal key")
+			s.ro.cfg.Log.Info("all secrets are encrypted with the new seal key")
 			return nil
 		default:
-			s.ro.cfg.Log.Info("secrets have got the new seal key", "count", count)
+			s.ro.cfg.Log.Info("re-encrypted secrets with the new seal key", "count", count)
 			from = fsm.SealedPlace{} // look once more from the beginning
 		}
 	}
@@ -216,7 +216,7 @@ func (s sealKeys) batch(from fsm.SealedPlace) (out *fsm.Reseal, at fsm.SealedPla
 			at = place
 			next, err := s.ro.cfg.Sealer.Renew(*x.Value, x.Context)
 			if err != nil { // the old key does not open it either, so nothing is lost with that
-				s.ro.cfg.Log.Warn("a secret does not open, and stays as it is", "err", err)
+				s.ro.cfg.Log.Warn("cannot decrypt a secret; leaving it unchanged", "err", err)
 				return true
 			}
 			if next != nil {

@@ -49,7 +49,7 @@ func (s settingsKeys) Apply(_ context.Context, c fsm.Cluster, r fsm.KeyRotation)
 		for _, key := range [][]byte{c.SigningKey, r.Known} {
 			known := slices.ContainsFunc(trusted, func(k []byte) bool { return bytes.Equal(k, key) })
 			if key != nil && !known && !cluster.Vouched(c.ID, trusted, key, r.Vouched) {
-				return errors.New("the new key for settings is not signed by the one that this node believes")
+				return errors.New("the new settings key is not signed by the key that this node trusts")
 			}
 		}
 		if bytes.Equal(cfg.SigningKey, c.SigningKey) && bytes.Equal(cfg.OtherSigningKey, r.Known) {

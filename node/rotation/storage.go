@@ -93,7 +93,7 @@ func (s storageKeys) reseal(v *fsm.View, class fsm.Class, found []foundKey, batc
 		}
 		next, err := s.ro.cfg.Keys.SealAgain(v, account, x.Context, x.value)
 		if err != nil { // hive status names what is lost
-			s.ro.cfg.Log.Warn("the key of some data does not open, and stays as it is", "use", x.Context, "err", err)
+			s.ro.cfg.Log.Warn("cannot decrypt a data key; leaving it unchanged", "use", x.Context, "err", err)
 			continue
 		}
 		if next != nil {

@@ -84,7 +84,7 @@ func (s *Cache) ReadFile(self nodedir.Config) {
 		return // it is written again from the state
 	}
 	if err != nil {
-		s.cfg.Log.Warn("the settings on disk are not believed and will be written again", "file", s.cfg.Dir.Path(nodedir.FileBundle), "err", err)
+		s.cfg.Log.Warn("the settings on disk failed verification and will be rewritten", "file", s.cfg.Dir.Path(nodedir.FileBundle), "err", err)
 		return
 	}
 	s.set(&b.Tuning)

@@ -56,7 +56,7 @@ func Collect(ctx context.Context, dir nodedir.Dir, node nodedir.Config, extra So
 	ready := make(chan result, len(sources))
 	missing := map[string]error{}
 	for name, produce := range sources {
-		missing[name] = errors.New("it took too long: does the disk answer?")
+		missing[name] = errors.New("timed out: check that the disk is responding")
 		supervise.Go(ctx, "support-bundle", func() {
 			data, err := produce(ctx)
 			if !strings.HasSuffix(name, ".pprof") && name != stacksFile {

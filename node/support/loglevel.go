@@ -55,10 +55,10 @@ func (l *LogLevel) set(ch admin.LogLevelChange) error {
 	}
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(ch.Level)); err != nil {
-		return fmt.Errorf("log level %q: give debug, info, warn or error", ch.Level)
+		return fmt.Errorf("invalid log level %q: expected debug, info, warn or error", ch.Level)
 	}
 	if ch.For < 0 || ch.For > maxLogLevelFor {
-		return fmt.Errorf("a log level for %v: give a time of up to %v", ch.For, maxLogLevelFor)
+		return fmt.Errorf("invalid log level duration %v: the maximum is %v", ch.For, maxLogLevelFor)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -71,7 +71,7 @@ func (l *LogLevel) set(ch admin.LogLevelChange) error {
 		l.timer, l.until = nil, time.Time{}
 	}
 	l.Level.Set(level)
-	l.Log.Info("the log has another level", "level", levelName(level), "for", ch.For)
+	l.Log.Info("log level changed", "level", levelName(level), "for", ch.For)
 	if ch.For > 0 {
 		until := time.Now().Add(ch.For)
 		l.until, l.timer = until, time.AfterFunc(ch.For, func() { l.reset(until) })
@@ -88,5 +88,5 @@ func (l *LogLevel) reset(until time.Time) {
 	}
 	l.timer, l.until = nil, time.Time{}
 	l.Level.Set(*l.usual)
-	l.Log.Info("the log has its usual level again", "level", levelName(*l.usual))
+	l.Log.Info("log level restored", "level", levelName(*l.usual))
 }

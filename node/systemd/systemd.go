@@ -38,7 +38,7 @@ func dialNotifySocket(getenv func(string) string) (notifySocket, error) {
 	}
 	conn, err := net.Dial("unixgram", name) // a leading @ means an abstract name, for Go as for systemd
 	if err != nil {
-		return notifySocket{}, fmt.Errorf("the service manager cannot be told of this node: %w", err)
+		return notifySocket{}, fmt.Errorf("cannot notify the service manager: %w", err)
 	}
 	s := notifySocket{conn: conn}
 	pid := getenv("WATCHDOG_PID")
@@ -65,7 +65,7 @@ const startupPoll = 500 * time.Millisecond
 func (n *Notifier) Run(ctx context.Context) error {
 	s, err := dialNotifySocket(os.Getenv)
 	if err != nil {
-		n.Log.Error("systemd will end this process when its patience ends", "err", err)
+		n.Log.Error("systemd will stop this process when its timeout expires", "err", err)
 	}
 	if s.conn == nil {
 		<-ctx.Done()
@@ -87,13 +87,13 @@ func (n *Notifier) Run(ctx context.Context) error {
 			if err == nil {
 				lines = append(lines, "WATCHDOG=1")
 			} else if ready {
-				n.Log.Warn("this daemon does not answer itself, so systemd's watchdog is not fed", "err", err)
+				n.Log.Warn("daemon health check failed; not notifying the systemd watchdog", "err", err)
 			}
 			if now := n.stateLine(about, err); now != last {
 				last, lines = now, append(lines, "STATUS="+now)
 			}
 			if err := s.send(lines...); err != nil {
-				n.Log.Warn("systemd does not hear this node", "err", err)
+				n.Log.Warn("cannot notify systemd", "err", err)
 			}
 		}
 		select {
@@ -108,9 +108,9 @@ func (n *Notifier) Run(ctx context.Context) error {
 // STOPPING=1, systemd would kill that program, and its watchdog must not expire before the program serves.
 func (n *Notifier) stopMessage(s notifySocket) []string {
 	if n.Restarting() {
-		return []string{"RELOADING=1", s.watchdogTimeout(restartTimeout), "STATUS=beginning again with the installed program"}
+		return []string{"RELOADING=1", s.watchdogTimeout(restartTimeout), "STATUS=restarting with the installed binary"}
 	}
-	return []string{"STOPPING=1", "STATUS=finishing requests and making volumes durable"}
+	return []string{"STOPPING=1", "STATUS=finishing requests and flushing volumes"}
 }
 
 // restartTimeout is more than any node needs to stop and to read its state.
@@ -139,7 +139,7 @@ func (n *Notifier) stateLine(s admin.Status, unanswered error) string {
 	lost := n.Ready()
 	switch {
 	case unanswered != nil:
-		return "the daemon does not answer on its socket"
+		return "the daemon is not responding on its socket"
 	case lost != nil:
 		return lost.Error()
 	case !s.Formed && s.TargetSize > 0:

@@ -167,7 +167,7 @@ func (s *Syncer) readClocks(ctx context.Context, nodes []fsm.NodeID) (out []cloc
 		work.Go(func() {
 			r, err := s.readClock(ctx, id)
 			if err != nil {
-				s.cfg.Log.Debug("a node does not report its time", "node", id, "err", err)
+				s.cfg.Log.Debug("cannot query a node's time", "node", id, "err", err)
 				return
 			}
 			mu.Lock()

@@ -96,7 +96,7 @@ func readLine(r io.Reader) (string, error) {
 		}
 		line = append(line, b[0])
 	}
-	return "", errors.New("connection to the instance's node: its answer is too long")
+	return "", errors.New("connection to the instance's node: its response is too long")
 }
 
 // Run serves other nodes' connections to instances on this node.

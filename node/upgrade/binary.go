@@ -55,7 +55,7 @@ func (re *Restarter) Versions(ctx context.Context) admin.Program {
 		return out
 	}
 	if re.cfg.Binary == "" {
-		return fail(errors.New("this node does not run as a program of its own"))
+		return fail(errors.New("this node is not running as a standalone process"))
 	}
 	runs, err := os.Stat("/proc/self/exe")
 	if err != nil {
@@ -79,7 +79,7 @@ func (re *Restarter) Versions(ctx context.Context) admin.Program {
 		err = json.Unmarshal(raw, &reported)
 	}
 	if err != nil {
-		return fail(fmt.Errorf("%s does not run: %w", re.cfg.Binary, err))
+		return fail(fmt.Errorf("cannot run %s: %w", re.cfg.Binary, err))
 	}
 	out.Installed = reported.Version
 	return out
@@ -95,7 +95,7 @@ func (re *Restarter) CheckAndRestart(ctx context.Context) error {
 }
 
 func (re *Restarter) Restart() {
-	re.cfg.Log.Info("the node ends, to begin again")
+	re.cfg.Log.Info("stopping the node for a restart")
 	re.requested.Store(true)
 	time.AfterFunc(responseDelay, re.cfg.Stop)
 }

@@ -135,7 +135,7 @@ func (g *Gate) Run(ctx context.Context) error {
 		if err := g.cfg.Control.Propose(ctx, &fsm.RaiseLevel{Level: now}); err != nil && !errors.Is(err, fsm.ErrExists) {
 			return err
 		}
-		g.cfg.Log.Info("all nodes can read what this version writes: its new features can be used", "level", now)
+		g.cfg.Log.Info("all nodes are upgraded; new features are enabled", "level", now)
 		return nil
 	}, fsm.Members).Run(ctx)
 }

@@ -39,7 +39,7 @@ type Target struct {
 type Grants struct{ Read, Full string }
 
 // ErrRefused means that the log's bucket does not admit the log. It is not tried again.
-var ErrRefused = errors.New("the target bucket does not admit the log")
+var ErrRefused = errors.New("the target bucket does not allow log delivery")
 
 // Group gives access to the records of the control Raft group.
 type Group interface {
@@ -164,7 +164,8 @@ func (w *Writer) follow(ctx context.Context) error {
 			supervise.Do(ctx, supervise.Record("access logging of bucket", bucket, found.Rev, current), func() {
 				target, err := w.cfg.Read(found)
 				if err != nil {
-					w.cfg.Log.ErrorContext(ctx, "a bucket's logging cannot be read", "bucket", bucket, "err", err)
+					w.cfg.Log.ErrorContext(ctx, "cannot read bucket logging configuration",
+						"bucket", bucket, "err", err)
 					return
 				}
 				targets[string(bucket)] = target
@@ -205,7 +206,7 @@ func (w *Writer) deliver(ctx context.Context, least int) {
 func (w *Writer) send(ctx context.Context, p pile, text []byte) error {
 	var unique [8]byte
 	if _, err := io.ReadFull(w.cfg.Rand, unique[:]); err != nil {
-		return fmt.Errorf("name a log: %w", err)
+		return fmt.Errorf("generate log name: %w", err)
 	}
 	name := strings.ToUpper(hex.EncodeToString(unique[:]))
 	return w.cfg.Deliver(ctx, Batch{

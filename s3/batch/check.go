@@ -28,7 +28,7 @@ func newOrder(c *principal.Caller, in *s3control.CreateJobInput) (*order, error)
 	}
 	generator, _ := in.ManifestGenerator.(*types.JobManifestGeneratorMemberS3JobManifestGenerator)
 	if (in.Manifest == nil) == (generator == nil) {
-		return nil, invalidRequest.says("Exactly one of Manifest and ManifestGenerator must be given.")
+		return nil, invalidRequest.says("Exactly one of Manifest and ManifestGenerator must be specified.")
 	}
 	if generator != nil {
 		o.Generator = &generator.Value
@@ -39,7 +39,7 @@ func newOrder(c *principal.Caller, in *s3control.CreateJobInput) (*order, error)
 
 // refusedOperations need services of AWS that Hive does not have.
 var refusedOperations = map[string]string{
-	"LambdaInvoke":             "Hive has no Lambda.",
+	"LambdaInvoke":             "Hive does not support Lambda.",
 	"S3UpdateObjectEncryption": "Copy the objects with S3PutObjectCopy and an SSEAlgorithm instead.",
 }
 
@@ -82,7 +82,7 @@ func (o *order) checkOperation() error {
 	case "S3PutObjectRetention":
 		r := op.S3PutObjectRetention.Retention
 		if (r.Mode == "") != (r.RetainUntilDate == nil) {
-			return invalidRequest.says("Mode and RetainUntilDate must be given together.")
+			return invalidRequest.says("Mode and RetainUntilDate must be specified together.")
 		}
 	case "S3ComputeObjectChecksum":
 		return checkSum(op.S3ComputeObjectChecksum)
@@ -112,7 +112,7 @@ func checkTagSet(set []types.S3Tag) error {
 func (o *order) checkReport() error {
 	r := o.Report
 	if r.Enabled && (bucketIn(aws.ToString(r.Bucket)) == "" || r.Format == "" || r.ReportScope == "") {
-		return invalidRequest.says("An enabled Report needs Bucket (as arn:aws:s3:::NAME), Format and ReportScope.")
+		return invalidRequest.says("An enabled Report requires Bucket (as arn:aws:s3:::NAME), Format and ReportScope.")
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (o *order) checkManifest() error {
 	}
 	if spec.Format == types.JobManifestFormatS3InventoryReportCsv20161130 {
 		if len(spec.Fields) > 0 {
-			return invalidRequest.says("Fields are not allowed for the manifest of an inventory, which names them itself.")
+			return invalidRequest.says("Fields cannot be specified for an inventory manifest, which defines its own fields.")
 		}
 		return nil
 	}
@@ -137,7 +137,7 @@ func (o *order) checkManifest() error {
 		return n
 	}
 	if count(types.JobManifestFieldNameBucket) != 1 || count(types.JobManifestFieldNameKey) != 1 || count(types.JobManifestFieldNameVersionId) > 1 {
-		return invalidRequest.says("Fields must have Bucket and Key once, and VersionId at most once.")
+		return invalidRequest.says("Fields must contain Bucket and Key once, and VersionId at most once.")
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (o *order) checkGenerator() error {
 		return invalidRequest.says("SourceBucket must be the ARN of a bucket: arn:aws:s3:::NAME.")
 	}
 	if to := g.ManifestOutputLocation; g.EnableManifestOutput && (to == nil || bucketIn(aws.ToString(to.Bucket)) == "") {
-		return invalidRequest.says("EnableManifestOutput needs a ManifestOutputLocation whose Bucket is the ARN of a bucket: arn:aws:s3:::NAME.")
+		return invalidRequest.says("EnableManifestOutput requires a ManifestOutputLocation whose Bucket is the ARN of a bucket: arn:aws:s3:::NAME.")
 	}
 	return o.takeFilter()
 }

@@ -32,7 +32,7 @@ var (
 	noSuchJob      = fault{404, "NoSuchJobException", "The specified job does not exist"}
 	notImplemented = fault{501, "NotImplemented", "A parameter you provided implies functionality that is not implemented."}
 	reused         = fault{400, "IdempotencyException", "The ClientRequestToken was used for another job."}
-	tooManyJobs    = fault{400, "TooManyRequestsException", "The account has too many jobs. Jobs are removed 90 days after their end."}
+	tooManyJobs    = fault{400, "TooManyRequestsException", "The account has too many jobs. Jobs are removed 90 days after they finish."}
 	tooManyTags    = fault{400, "TooManyTagsException", "A job can have at most 50 tags."}
 )
 

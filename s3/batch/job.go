@@ -71,7 +71,7 @@ func (s *Service) CreateJob(ctx context.Context, c *principal.Caller, in *s3cont
 	}
 	text, err := json.Marshal(o)
 	if err != nil {
-		return nil, fmt.Errorf("a job's order: %w", err)
+		return nil, fmt.Errorf("job definition: %w", err)
 	}
 	tags, err := s.tagsOf(in.Tags)
 	if err != nil {
@@ -109,7 +109,7 @@ func (s *Service) CreateJob(ctx context.Context, c *principal.Caller, in *s3cont
 func (s *Service) newID() (fsm.BatchJobID, error) {
 	var b [16]byte
 	if _, err := io.ReadFull(s.cfg.Rand, b[:]); err != nil {
-		return "", fmt.Errorf("id of a job: %w", err)
+		return "", fmt.Errorf("generate job ID: %w", err)
 	}
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // RFC 9562, version 4
 	text := hex.EncodeToString(b[:])

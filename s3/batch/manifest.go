@@ -151,7 +151,7 @@ func (l *lines) next(context.Context) (task, error) {
 		raw, err := l.text.ReadSlice('\n')
 		l.pos.Offset += int64(len(raw))
 		if errors.Is(err, bufio.ErrBufferFull) {
-			return task{}, badManifest{fmt.Sprintf("A line of the manifest has more than %d bytes.", maxLine)}
+			return task{}, badManifest{fmt.Sprintf("A line of the manifest is longer than %d bytes.", maxLine)}
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return task{}, err
@@ -224,7 +224,7 @@ func (s *Service) openInventory(ctx context.Context, file *object, from fsm.JobP
 		Files                                     []struct{ Key string }
 	}
 	if err := json.Unmarshal(raw, &m); err != nil {
-		return nil, badManifest{"The manifest is no manifest.json of an inventory: " + err.Error()}
+		return nil, badManifest{"The manifest is not a valid inventory manifest.json: " + err.Error()}
 	}
 	if !strings.EqualFold(m.FileFormat, "CSV") {
 		return nil, badManifest{"The inventory has the format " + m.FileFormat + ": only CSV is supported."}
@@ -237,7 +237,7 @@ func (s *Service) openInventory(ctx context.Context, file *object, from fsm.JobP
 		v.files = append(v.files, f.Key)
 	}
 	if v.bucket == "" || !slices.Contains(slices.Collect(keysOf(v.columns)), "Key") {
-		return nil, badManifest{"The manifest of the inventory names no destinationBucket or no Key in its fileSchema."}
+		return nil, badManifest{"The inventory manifest has no destinationBucket, or no Key in its fileSchema."}
 	}
 	v.lines = &lines{pos: from}
 	if from.Part < len(v.files) {
@@ -274,7 +274,7 @@ func unzipped(err error) error {
 	_, corrupt := errors.AsType[flate.CorruptInputError](err)
 	if corrupt || errors.Is(err, gzip.ErrHeader) || errors.Is(err, gzip.ErrChecksum) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return badManifest{"A file of the inventory is damaged: " + err.Error()}
+		return badManifest{"An inventory file is corrupt: " + err.Error()}
 	}
 	return err
 }

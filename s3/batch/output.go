@@ -112,7 +112,7 @@ func (w *output) conclude(ctx context.Context) (key, etag string, err error) {
 		strconv.FormatInt(w.began.UnixMilli(), 10), "CSV", "Bucket, Key, VersionId", w.files,
 	}, "", "  ")
 	if err != nil {
-		return "", "", fmt.Errorf("a generated manifest: %w", err)
+		return "", "", fmt.Errorf("generated manifest: %w", err)
 	}
 	key = w.folder + w.began.Format("2006-01-02T15-04Z") + "/manifest.json"
 	etag, err = w.put(ctx, key, "application/json", text)

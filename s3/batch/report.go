@@ -139,7 +139,7 @@ func (s *Service) conclude(ctx context.Context, c *principal.Caller, j *fsm.Batc
 	}
 	text, err := json.MarshalIndent(m, "", "    ")
 	if err != nil {
-		return fmt.Errorf("a report's manifest: %w", err)
+		return fmt.Errorf("report manifest: %w", err)
 	}
 	return s.put(ctx, c, o, folder(o.Report.Prefix, j.ID)+"manifest.json", "application/json", text)
 }

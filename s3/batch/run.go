@@ -42,7 +42,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if s.cfg.Leads() {
 			again, err := s.round(ctx)
 			if err != nil && ctx.Err() == nil {
-				s.cfg.Log.WarnContext(ctx, "jobs of S3 Batch Operations wait", "err", err)
+				s.cfg.Log.WarnContext(ctx, "S3 Batch Operations jobs are delayed", "err", err)
 				wait = lookAgain
 			} else if again {
 				continue
@@ -193,7 +193,7 @@ func (s *Service) fail(ctx context.Context, j *fsm.BatchJob, failure jobFailure)
 }
 
 // errOvertaken means that another node has brought the job forward, or that the job is gone.
-var errOvertaken = errors.New("another node has worked on the job")
+var errOvertaken = errors.New("another node has updated the job")
 
 // record changes a job that nobody else has brought forward. The client may have changed its state or priority meanwhile.
 func (s *Service) record(ctx context.Context, j *fsm.BatchJob, set func(*fsm.BatchJob, *fsm.Draft)) error {

@@ -51,7 +51,7 @@ func (s *Service) do(ctx context.Context, c *principal.Caller, o *order, t task)
 			if refused.Status == http.StatusServiceUnavailable {
 				return result{}, err
 			}
-			s.cfg.Log.WarnContext(ctx, "a task of a job has failed", "bucket", t.bucket, "key", t.key, "err", err)
+			s.cfg.Log.WarnContext(ctx, "job task failed", "bucket", t.bucket, "key", t.key, "err", err)
 			return result{task: t, status: refused.Status, code: refused.Code, message: refused.Message}, nil
 		}
 		select {

@@ -18,8 +18,8 @@ const (
 
 var (
 	// errRefused means that the target has answered, but does not accept the message.
-	errRefused = errors.New("the target does not accept the message")
-	errLate    = errors.New("the target does not answer in time")
+	errRefused = errors.New("the target rejected the message")
+	errLate    = errors.New("the target did not respond in time")
 )
 
 // fate is what has become of a message.

@@ -24,7 +24,7 @@ func (n *Notifier) keepEmptying(ctx context.Context, g Group) {
 		changed := g.Changed(fsm.NotifyBacklogs)
 		names, err := waiting(g)
 		if err != nil {
-			n.cfg.Log.Warn("waiting notifications cannot be read", "err", err)
+			n.cfg.Log.Warn("cannot read queued notifications", "err", err)
 			sleep(ctx, n.cfg.Timing.Pause)
 			continue
 		}
@@ -103,7 +103,7 @@ func (b *backlog) empty(ctx context.Context, done func() bool) {
 		case ctx.Err() != nil:
 		case err != nil || down:
 			if err != nil {
-				b.cfg.Log.Warn("waiting notifications are tried again later", "target", b.name, "err", err)
+				b.cfg.Log.Warn("cannot deliver queued notifications; will retry", "target", b.name, "err", err)
 			}
 			b.rest(ctx, pause, nil)
 			pause = min(2*pause, b.cfg.Timing.Most)
@@ -192,7 +192,7 @@ func (b *backlog) settle(ctx context.Context, x batch) (down bool, err error) {
 		}
 	}
 	if len(cmd.Drop) > 0 {
-		b.cfg.Log.Error("notifications are dropped: their target has not taken them in time, or does not exist any more", "target", b.name, "messages", len(cmd.Drop))
+		b.cfg.Log.Error("notifications dropped: the target did not accept them in time or no longer exists", "target", b.name, "messages", len(cmd.Drop))
 	}
 	if len(cmd.Taken)+len(cmd.Drop) == 0 && cmd.Why == x.why || ctx.Err() != nil && len(cmd.Taken) == 0 {
 		return down, nil

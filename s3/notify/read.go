@@ -49,7 +49,7 @@ func (r *reader) run(ctx context.Context) {
 		case err != nil:
 			r.cursor = fsm.NotifyCursor{}
 			if !errors.Is(err, fsm.ErrConflict) {
-				r.cfg.Log.Warn("notifications of buckets wait", "err", err)
+				r.cfg.Log.Warn("bucket notifications are delayed", "err", err)
 				sleep(ctx, pause)
 				pause = min(2*pause, r.cfg.Timing.Most)
 			}
@@ -99,7 +99,7 @@ func (r *reader) step(ctx context.Context) (more bool, err error) {
 	}
 	if gone := first - r.at - 1; gone > 0 {
 		r.lost += gone
-		r.cfg.Log.Error("notifications of buckets are lost: changes were faster than their delivery", "changes", gone)
+		r.cfg.Log.Error("bucket notifications lost: delivery fell too far behind", "changes", gone)
 	}
 	later, why, err := r.handle(ctx, page)
 	if err != nil || ctx.Err() != nil {
@@ -161,7 +161,7 @@ func (r *reader) record(ctx context.Context, later []fsm.Postponed, why string) 
 	}
 	cmd := &fsm.HandleNotices{From: r.cursor.Place, To: r.at, Lost: r.lost, Now: now.UnixMilli(), Later: later, Why: why}
 	if err := r.group.Propose(ctx, cmd); err != nil {
-		return fmt.Errorf("record what was sent: %w", err)
+		return fmt.Errorf("record delivery progress: %w", err)
 	}
 	r.told, r.lost = now, 0
 	return r.group.View(func(v *fsm.View) error { r.cursor, _ = fsm.NotifyCursorOf(v); return nil })
@@ -222,7 +222,7 @@ func (r *reader) handle(ctx context.Context, page []fsm.Noticed) (later []fsm.Po
 			}
 			if d.first != nil && ctx.Err() == nil {
 				why = reason(d.first)
-				r.cfg.Log.Warn("a notification target does not take messages: they wait", "target", name, "err", d.first)
+				r.cfg.Log.Warn("notification target is not accepting messages; queuing them", "target", name, "err", d.first)
 			}
 		})
 	}
@@ -277,7 +277,7 @@ func (r *reader) rulesOf(ctx context.Context, v *fsm.View, owner fsm.AccountID, 
 		rules, err = r.cfg.Rules(config)
 	})
 	if err != nil {
-		r.cfg.Log.Error("notifications of a bucket cannot be read", "bucket", name, "err", err)
+		r.cfg.Log.Error("cannot read bucket notification configuration", "bucket", name, "err", err)
 	}
 	return rules
 }
@@ -291,7 +291,7 @@ func (r *reader) add(v *fsm.View, to map[string]*errand, n *fsm.Noticed, event s
 	if !ok || target.Account != "" && target.Account != n.Account {
 		if !r.warned[rule.Target] {
 			r.warned[rule.Target] = true
-			r.cfg.Log.Warn("notifications are dropped: their target does not exist", "bucket", n.Detail["bucket.name"], "target", rule.Target)
+			r.cfg.Log.Warn("notifications dropped: the target does not exist", "bucket", n.Detail["bucket.name"], "target", rule.Target)
 		}
 		return nil
 	}

@@ -70,12 +70,12 @@ func (s *senders) to(t fsm.NotificationTarget) (sender, error) {
 func (s *senders) make(t fsm.NotificationTarget) (sender, error) {
 	address, err := s.cfg.Open(t.URL, t.SecretContext("url"))
 	if err != nil {
-		return nil, fmt.Errorf("the address of the target: %w", err)
+		return nil, fmt.Errorf("target address: %w", err)
 	}
 	token := []byte(nil)
 	if len(t.Token) > 0 {
 		if token, err = s.cfg.Open(t.Token, t.SecretContext("token")); err != nil {
-			return nil, fmt.Errorf("the token of the target: %w", err)
+			return nil, fmt.Errorf("target token: %w", err)
 		}
 	}
 	switch t.Kind {
@@ -84,7 +84,7 @@ func (s *senders) make(t fsm.NotificationTarget) (sender, error) {
 	case fsm.TargetNATS:
 		return &natsSender{url: string(address), subject: t.Subject}, nil
 	default:
-		return nil, fmt.Errorf("this version does not know targets of the kind %q: upgrade this node", t.Kind)
+		return nil, fmt.Errorf("this version does not support the target type %q: upgrade this node", t.Kind)
 	}
 }
 
@@ -132,7 +132,7 @@ func (w *webhook) send(ctx context.Context, body []byte) error {
 	defer resp.Body.Close()
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxAnswer)) // the status has said it all
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("%w: it answers %s", errRefused, resp.Status)
+		return fmt.Errorf("%w: it returned %s", errRefused, resp.Status)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ type Refusal struct {
 }
 
 func (e *Refusal) Error() string {
-	return fmt.Sprintf("the destination answered %d %s: %s", e.Status, e.Code, e.Message)
+	return fmt.Sprintf("the destination returned %d %s: %s", e.Status, e.Code, e.Message)
 }
 
 // Passing reports whether the same request may succeed later without anybody doing anything.
@@ -71,7 +71,7 @@ func (c *Client) send(ctx context.Context, r request) (http.Header, []byte, erro
 	defer answer.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
 	if err != nil {
-		return nil, nil, fmt.Errorf("the destination's answer breaks off: %w", err)
+		return nil, nil, fmt.Errorf("the destination's response is truncated: %w", err)
 	}
 	refusal := refusalIn(body)
 	if answer.StatusCode/100 == 2 && refusal.Code == "" { // a multipart upload can fail after the status was sent
@@ -151,7 +151,7 @@ func (c *Client) Versioned(ctx context.Context) error {
 	}
 	var found struct{ Status string }
 	if err := xml.Unmarshal(body, &found); err != nil {
-		return fmt.Errorf("the endpoint does not answer as S3 does: %w", err)
+		return fmt.Errorf("the endpoint did not return a valid S3 response: %w", err)
 	}
 	if found.Status != "Enabled" {
 		return fmt.Errorf("the bucket %s must have versioning enabled", c.Bucket)

@@ -118,14 +118,14 @@ func (x copying) put(ctx context.Context) (string, error) {
 func (x copying) stream(ctx context.Context, r request, off int64) (http.Header, []byte, error) {
 	body, err := x.o.Open(ctx, off, r.size)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the original: %w", err)
+		return nil, nil, fmt.Errorf("read the source object: %w", err)
 	}
 	from := &source{Reader: body, pace: x.pace}
 	r.stream = from
 	h, answer, err := x.send(ctx, r)
 	closed := body.Close()
 	if from.err != nil {
-		return nil, nil, fmt.Errorf("read the original: %w", from.err)
+		return nil, nil, fmt.Errorf("read the source object: %w", from.err)
 	}
 	return h, answer, errors.Join(err, closed)
 }
@@ -165,7 +165,7 @@ func (x copying) assemble(ctx context.Context) (version string, err error) {
 	}
 	var begun struct{ UploadId string }
 	if err := xml.Unmarshal(body, &begun); err != nil || begun.UploadId == "" {
-		return "", fmt.Errorf("the destination began no multipart upload: %q", body)
+		return "", fmt.Errorf("the destination did not create a multipart upload: %q", body)
 	}
 	id := url.Values{"uploadId": {begun.UploadId}}
 	defer func() {

@@ -24,7 +24,7 @@ func CallerOf(ctx context.Context) (principal.Caller, error) {
 	if c, ok := ctx.Value(callerKey{}).(*principal.Caller); ok {
 		return *c, nil
 	}
-	return principal.Caller{}, errors.New("the request does not come from a replication")
+	return principal.Caller{}, errors.New("not a replication request")
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -41,7 +41,7 @@ func (t Here) RoundTrip(r *http.Request) (answer *http.Response, err error) {
 			if p != http.ErrAbortHandler { //nolint:errorlint // the value that handlers panic with
 				panic(p)
 			}
-			answer, err = nil, errors.New("the answer was cut off")
+			answer, err = nil, errors.New("the response was truncated")
 		}
 	}()
 	t.Handler.ServeHTTP(w, in)

@@ -85,7 +85,7 @@ func (l *lane) tellLate(ctx context.Context) {
 	}
 	next, err := l.Objects.TellLate(ctx, l.group, l.bucket, l.to, l.lookNext)
 	if err != nil && ctx.Err() == nil {
-		l.Log.Warn("late copies are not told", "bucket", l.bucket, "to", l.to, "err", err)
+		l.Log.Warn("cannot report missed replication thresholds", "bucket", l.bucket, "to", l.to, "err", err)
 	}
 	l.looked, l.lookNext = now, next
 }
@@ -228,7 +228,7 @@ func (l *lane) trouble(err error) {
 	defer l.mu.Unlock()
 	if l.since.IsZero() {
 		l.since = l.Clock()
-		l.Log.Warn("replication is held up", "bucket", l.bucket, "to", l.to, "err", err)
+		l.Log.Warn("replication is stalled", "bucket", l.bucket, "to", l.to, "err", err)
 	}
 	l.cause = err.Error()
 }
@@ -238,7 +238,7 @@ func (l *lane) better(due fsm.ReplicaKey) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.since.IsZero() {
-		l.Log.Info("replication goes on", "bucket", l.bucket, "to", l.to)
+		l.Log.Info("replication resumed", "bucket", l.bucket, "to", l.to)
 	}
 	l.since, l.cause = time.Time{}, ""
 }

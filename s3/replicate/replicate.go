@@ -87,7 +87,7 @@ func (w *Worker) follow(ctx context.Context, i int) {
 				}
 			}
 			if err != nil {
-				w.Log.Warn("copies that are due cannot be found", "index", i, "err", err)
+				w.Log.Warn("cannot list pending replications", "index", i, "err", err)
 			}
 		}
 		select {
@@ -106,7 +106,7 @@ func (w *Worker) search(ctx context.Context, i int) {
 		led, changed := g.LeaderChanged(), g.Changed(fsm.Resyncs)
 		if g.IsLeader() {
 			if err := w.Objects.SearchExisting(ctx, i, g.IsLeader); err != nil && ctx.Err() == nil {
-				w.Log.Warn("existing versions are not all found: the search continues", "index", i, "err", err)
+				w.Log.Warn("scan of existing versions is incomplete; will retry", "index", i, "err", err)
 				select {
 				case <-time.After(longPause):
 				case <-ctx.Done():

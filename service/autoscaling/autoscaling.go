@@ -61,13 +61,14 @@ func refusal(err error) error {
 	case !errors.As(err, &refused):
 		return err
 	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return bad("LimitExceeded", "The maximum number of Auto Scaling groups has already been reached: %d. Ask the operator of this region for more.", refused.Limit)
+		return bad("LimitExceeded", "The maximum number of Auto Scaling groups has already been reached: %d. "+
+			"Contact your operator to request a quota increase.", refused.Limit)
 	case errors.Is(err, fsm.ErrConflict):
 		return protocol.Errorf(http.StatusInternalServerError, "ResourceContention", "You already have a pending update to an Amazon EC2 Auto Scaling resource (for example, an Auto Scaling group, instance, or load balancer).")
 	case errors.Is(err, fsm.ErrInvalid) && refused.Kind == fsm.KindCommand:
-		return invalid("The request changes more than one command can hold: name fewer instances or tags at once.")
+		return invalid("The request is too large. Specify fewer instances or tags.")
 	}
-	return fmt.Errorf("no words of Auto Scaling for this refusal: %w", err)
+	return fmt.Errorf("no Auto Scaling error code for: %w", err)
 }
 
 func bad(code, format string, args ...any) *protocol.Error {
@@ -103,7 +104,7 @@ func given(s string) *string {
 func (s *Service) newID() (string, error) {
 	var b [16]byte
 	if _, err := io.ReadFull(s.cfg.Rand, b[:]); err != nil {
-		return "", fmt.Errorf("draw an id: %w", err)
+		return "", fmt.Errorf("generate an ID: %w", err)
 	}
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil

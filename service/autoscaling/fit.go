@@ -53,7 +53,7 @@ func (l *look) grow(have, launches int32) error {
 func (l *look) grown(from, to int32) string {
 	cause := fmt.Sprintf("%s%san instance was started in response to a difference between desired and actual capacity, increasing the capacity from %d to %d.", l.reason(), l.stamp(), from, to)
 	if asksForSpot(&l.def) {
-		cause += "  There is no Spot capacity here, so it is an On-Demand Instance."
+		cause += "  Spot capacity is not available, so an On-Demand Instance was launched."
 	}
 	return cause
 }

@@ -36,7 +36,7 @@ func checkHook(h *types.LifecycleHookSpecification) error {
 	case aws.ToString(h.LifecycleTransition) != onLaunch && aws.ToString(h.LifecycleTransition) != onTerminate:
 		return invalid("Valid lifecycle transitions are: [%s, %s].", onLaunch, onTerminate)
 	case aws.ToString(h.NotificationTargetARN) != "" || aws.ToString(h.RoleARN) != "":
-		return invalid("The parameter NotificationTargetARN is not supported: leave it out, and RoleARN too. An event tells of each instance that waits.")
+		return invalid("The parameter NotificationTargetARN is not supported. Omit it, along with RoleARN. An event is published for each waiting instance.")
 	case h.DefaultResult != nil && *h.DefaultResult != proceed && *h.DefaultResult != abandon:
 		return invalid("Valid default results are: [%s, %s].", proceed, abandon)
 	case h.HeartbeatTimeout != nil && (*h.HeartbeatTimeout < 30 || *h.HeartbeatTimeout > 7200):

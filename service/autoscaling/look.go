@@ -139,7 +139,8 @@ func (l *look) out(why string) string {
 // end has an instance terminated.
 func (l *look) end(m *fsm.ScalingMember, cause string) (fsm.ScalingActivity, error) {
 	if strings.HasPrefix(phase(m), pending) {
-		l.finish(m, fsm.ActivityCancelled, "The instance was taken out of service before it was in service.")
+		l.finish(m, fsm.ActivityCancelled,
+			"The instance was taken out of service before it reached the InService state.")
 	}
 	state, status := terminating, fsm.ActivityInProgress
 	m.Hooks, m.Origin = nil, ""

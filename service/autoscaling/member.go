@@ -137,7 +137,7 @@ func (s *Service) changeNamed(ctx context.Context, c *principal.Caller, group st
 func named(ids []string) ([]string, error) {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	if len(ids) == 0 || len(ids) > maxNamed {
-		return nil, invalid("The request must name 1 to %d instances.", maxNamed)
+		return nil, invalid("The request must specify 1 to %d instances.", maxNamed)
 	}
 	return ids, nil
 }
@@ -178,7 +178,7 @@ func (s *Service) AttachInstances(ctx context.Context, c *principal.Caller, in *
 // tag changes the tag that tells the group of instances. Nothing depends on it, so a failure does not undo what was done.
 func (s *Service) tag(ctx context.Context, group string, cmd fsm.Command) {
 	if err := s.steps.Group.Propose(ctx, cmd); err != nil {
-		s.cfg.Log.WarnContext(ctx, "the tags of instances do not tell their Auto Scaling group", "group", group, "err", err)
+		s.cfg.Log.WarnContext(ctx, "cannot tag instances with their Auto Scaling group", "group", group, "err", err)
 	}
 }
 

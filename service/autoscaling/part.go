@@ -45,7 +45,7 @@ func (s *Service) put(d *fsm.Draft, g *fsm.ScalingGroup, kind, name string, in a
 	p, exists := fsm.ScalingParts.Read(d, fsm.ScalingPartKey(g.Account, g.Name, kind, name))
 	if !exists {
 		if most := limits[kind]; len(partsOf(d.View(), g, kind)) >= most {
-			return p, bad("LimitExceeded", "The maximum number of such parts of an Auto Scaling group has already been reached: %d.", most)
+			return p, bad("LimitExceeded", "The maximum number of resources of this type per Auto Scaling group has already been reached: %d.", most)
 		}
 		id, err := s.newID()
 		if err != nil {

@@ -61,7 +61,7 @@ func (s *Service) checkPolicy(in *sdk.PutScalingPolicyInput) error {
 		return invalid("Valid adjustment types are: %v.", adjustmentTypes)
 	}
 	if in.MinAdjustmentMagnitude != nil && *in.AdjustmentType != adjustmentTypes[2] {
-		return invalid("MinAdjustmentMagnitude belongs to the adjustment type %s.", adjustmentTypes[2])
+		return invalid("MinAdjustmentMagnitude applies only to the adjustment type %s.", adjustmentTypes[2])
 	}
 	return constants.Supports(codes, in, members...)
 }
@@ -173,7 +173,7 @@ func (s *Service) ExecutePolicy(ctx context.Context, c *principal.Caller, in *sd
 		breach := 0.0
 		switch {
 		case *x.PolicyType == tracking:
-			return invalid("Policies of type %s cannot be executed by a request.", tracking)
+			return invalid("Policies of type %s cannot be executed manually.", tracking)
 		case *x.PolicyType == stepwise && (in.MetricValue == nil || in.BreachThreshold == nil):
 			return invalid("MetricValue and BreachThreshold are required for policies of type %s.", stepwise)
 		case *x.PolicyType == stepwise:

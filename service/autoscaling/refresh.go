@@ -162,14 +162,15 @@ func checkPreferences(in *sdk.StartInstanceRefreshInput) error {
 	case in.DesiredConfiguration == nil && aws.ToBool(p.AutoRollback):
 		return invalid("The AutoRollback parameter cannot be set to true when the DesiredConfiguration parameter is empty.")
 	case p.CheckpointDelay != nil && len(p.CheckpointPercentages) == 0:
-		return invalid("The request must have CheckpointPercentages if it has a CheckpointDelay.")
+		return invalid("The request must specify CheckpointPercentages if it specifies CheckpointDelay.")
 	case p.MaxHealthyPercentage != nil && p.MinHealthyPercentage == nil:
 		return invalid("Both MinHealthyPercentage and MaxHealthyPercentage must be specified.")
 	}
 	last := int32(0)
 	for _, n := range p.CheckpointPercentages {
 		if n <= last || n > 100 {
-			return invalid("The request must have CheckpointPercentages of 1 to 100, each once and in ascending order.")
+			return invalid("The request must specify unique CheckpointPercentages between 1 and 100, " +
+				"in ascending order.")
 		}
 		last = n
 	}
@@ -199,7 +200,7 @@ func (l *look) newRefresh(in *sdk.StartInstanceRefreshInput) (*refresh, error) {
 	}
 	p := x.preferences()
 	if aws.ToBool(p.AutoRollback) && !l.pinned() {
-		return nil, invalid("The parameter AutoRollback is not supported: leave it out, or give the group a numbered version of a launch template that names its image by id.")
+		return nil, invalid("The parameter AutoRollback is not supported. Omit it, or configure the group with a numbered launch template version that specifies an AMI ID.")
 	}
 	for _, name := range x.alarms() {
 		if a, _ := fsm.Alarms.Get(l.d.View(), fsm.AlarmKey(l.Account, name)); a.State != "OK" {
@@ -223,7 +224,7 @@ func (l *look) newRefresh(in *sdk.StartInstanceRefreshInput) (*refresh, error) {
 	}
 	skips := aws.ToBool(p.SkipMatching)
 	if skips && byAttributes(&l.def) {
-		return nil, invalid("The parameter SkipMatching is not supported: leave it out, or name instance types in place of InstanceRequirements.")
+		return nil, invalid("The parameter SkipMatching is not supported. Omit it, or specify instance types instead of InstanceRequirements.")
 	}
 	l.choose(x, func(m *fsm.ScalingMember) bool { return !skips || !l.matches(m) })
 	return x, nil
@@ -245,7 +246,8 @@ func (l *look) checkUpdate(in *sdk.UpdateAutoScalingGroupInput) error {
 	}
 	x, err := l.running()
 	if x != nil && x.Want != nil {
-		return invalid("An active instance refresh with a desired configuration exists. Wait for it or cancel it before you change what the group launches.")
+		return invalid("An active instance refresh with a desired configuration exists. " +
+			"Wait for it or cancel it before you change the group's launch settings.")
 	}
 	return err
 }
@@ -279,7 +281,9 @@ func (s *Service) RollbackInstanceRefresh(ctx context.Context, c *principal.Call
 	out := &sdk.RollbackInstanceRefreshOutput{}
 	return out, s.stopRefresh(ctx, c, *in.AutoScalingGroupName, func(l *look, x *refresh) error {
 		if x.Want == nil || x.Status == rollingBack || !l.pinned() {
-			return bad("IrreversibleInstanceRefresh", "The instance refresh cannot be rolled back. It must have a desired configuration, and the group a numbered version of a launch template that names its image by id.")
+			return bad("IrreversibleInstanceRefresh", "The instance refresh cannot be rolled back. It must have a "+
+				"desired configuration, "+
+				"and the group must use a numbered launch template version that specifies an AMI ID.")
 		}
 		out.InstanceRefreshId = &x.ID
 		l.rollBack(x, "Rolled back due to user request.")

@@ -14,7 +14,7 @@ import (
 
 // Causes of replacements, besides those of health checks.
 const (
-	tooOld    = "its age, which has reached the maximum instance lifetime."
+	tooOld    = "reaching the maximum instance lifetime."
 	refreshed = "an instance refresh."
 )
 

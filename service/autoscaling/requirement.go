@@ -53,7 +53,7 @@ func checkRequirements(d *definition) error {
 		}
 		strategy = "lowest-price"
 	case kind != inUnits:
-		return invalid("The DesiredCapacityType %s needs overrides with InstanceRequirements: add them, or set it to %s.", kind, inUnits)
+		return invalid("The DesiredCapacityType %s requires overrides with InstanceRequirements: add them, or set it to %s.", kind, inUnits)
 	}
 	if p := d.MixedInstancesPolicy; p != nil && p.InstancesDistribution != nil && cmp.Or(aws.ToString(p.InstancesDistribution.OnDemandAllocationStrategy), strategy) != strategy {
 		return invalid("The OnDemandAllocationStrategy must be %s with these overrides.", strategy)
@@ -90,7 +90,8 @@ func (s *Service) recipes(ctx context.Context, owner fsm.AccountID, d *definitio
 		}
 	}
 	if len(out) == 0 {
-		return nil, invalid("The InstanceRequirements are not valid. No instance type that the cluster can run meets them: try them with get-instance-types-from-instance-requirements.")
+		return nil, invalid("The InstanceRequirements are not valid. No instance type that the cluster can run meets " +
+			"them: test them with get-instance-types-from-instance-requirements.")
 	}
 	return out, nil
 }

@@ -44,7 +44,7 @@ func checkRole(v *fsm.View, owner fsm.AccountID, arn *string) error {
 func (s *Service) linkRole(ctx context.Context, owner fsm.AccountID) error {
 	err := s.cfg.LinkRole(ctx, owner, principal.ScalingService)
 	if codeOf(err) == "LimitExceeded" {
-		return bad("LimitExceeded", "The account has no room for the role %s: delete another role.", defaultRoleARN(owner))
+		return bad("LimitExceeded", "The role %s cannot be created because the account has reached its role quota. Delete another role.", defaultRoleARN(owner))
 	}
 	return err
 }

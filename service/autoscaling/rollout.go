@@ -202,7 +202,8 @@ func (l *look) failure(x *refresh, stuck bool) string {
 	case stuck && l.now.Sub(time.UnixMilli(x.Moved)) > refreshPatience:
 		return "Some instances are in Standby or protected from scale-in."
 	case x.Troubled != 0 && l.now.Sub(time.UnixMilli(x.Troubled)) > refreshPatience+l.pace.warmup:
-		return "New instances have failed to launch or to stay healthy for an hour. The group's activities tell why."
+		return "New instances have failed to launch or to stay healthy for an hour. " +
+			"See the group's scaling activities for details."
 	}
 	return ""
 }

@@ -77,10 +77,10 @@ func (s *Service) reconcileAll(ctx context.Context, seen *checks) error {
 // applyPolicies publishes a group's metrics and evaluates its scaling policies.
 func (s *Service) applyPolicies(ctx context.Context, g fsm.ScalingGroup) {
 	if err := s.measure(ctx, &g); err != nil {
-		s.complain(ctx, &g, "the metrics of an Auto Scaling group cannot be kept", err)
+		s.complain(ctx, &g, "cannot store Auto Scaling group metrics", err)
 	}
 	if err := s.judge(ctx, &g); err != nil {
-		s.complain(ctx, &g, "the policies of an Auto Scaling group cannot be followed; they are tried again", err)
+		s.complain(ctx, &g, "cannot evaluate the scaling policies of an Auto Scaling group; will retry", err)
 	}
 }
 
@@ -93,7 +93,7 @@ func (s *Service) reconcile(ctx context.Context, g fsm.ScalingGroup, seen *check
 		}
 	}
 	if err := s.converge(ctx, &g, seen.failed[g.Account]); err != nil {
-		s.complain(ctx, &g, "an Auto Scaling group cannot be brought to its size; it is tried again", err)
+		s.complain(ctx, &g, "cannot scale an Auto Scaling group to its desired capacity; will retry", err)
 	}
 }
 

@@ -34,7 +34,7 @@ func due(x *types.ScheduledUpdateGroupActionRequest, after time.Time) (time.Time
 	}
 	zone, err := time.LoadLocation(cmp.Or(aws.ToString(x.TimeZone), "UTC"))
 	if err != nil {
-		return time.Time{}, invalid("The time zone %s is not known: give a name of the IANA Time Zone Database, such as Europe/Berlin.", *x.TimeZone)
+		return time.Time{}, invalid("The time zone %s is not recognized: specify a name from the IANA Time Zone Database, such as Europe/Berlin.", *x.TimeZone)
 	}
 	rule, ok := cron.Parse(*x.Recurrence)
 	if !ok {
@@ -219,7 +219,7 @@ func (l *look) schedule() error {
 		}
 		next, err := due(&x, l.now)
 		if err != nil { // this host may lack the time zones that another one has
-			l.cfg.Log.Warn("a scheduled action does not run; it is tried again in an hour", "action", p.Name, "group", l.Name, "account", l.Account, "err", err)
+			l.cfg.Log.Warn("scheduled action failed; will retry in an hour", "action", p.Name, "group", l.Name, "account", l.Account, "err", err)
 			p.Due = l.now.Add(time.Hour).UnixMilli()
 			fsm.ScalingParts.Save(l.d, p.Key(), p)
 			continue

@@ -56,7 +56,7 @@ func (s *Service) changeTags(ctx context.Context, c *principal.Caller, tags []ty
 	var groups []string
 	for _, t := range tags {
 		if aws.ToString(t.ResourceType) != taggedType || aws.ToString(t.ResourceId) == "" {
-			return invalid("Each tag needs the ResourceType %s, and the name of the group as its ResourceId.", taggedType)
+			return invalid("Each tag must have the ResourceType %s, and the name of the group as its ResourceId.", taggedType)
 		}
 		if named[*t.ResourceId] == nil {
 			groups = append(groups, *t.ResourceId)

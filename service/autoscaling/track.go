@@ -54,7 +54,8 @@ func checkTarget(t *types.TargetTrackingConfiguration) error {
 	case (t.PredefinedMetricSpecification == nil) == (t.CustomizedMetricSpecification == nil):
 		return invalid("Exactly one of PredefinedMetricSpecification or CustomizedMetricSpecification must be specified.")
 	case t.PredefinedMetricSpecification != nil && averages[t.PredefinedMetricSpecification.PredefinedMetricType] == "":
-		return invalid("The predefined metric type %s is not supported: there are no application load balancers.", t.PredefinedMetricSpecification.PredefinedMetricType)
+		return invalid("The predefined metric type %s is not supported: Application Load Balancers are not available.",
+			t.PredefinedMetricSpecification.PredefinedMetricType)
 	case t.CustomizedMetricSpecification != nil:
 		_, err := customQueries(t.CustomizedMetricSpecification)
 		return err

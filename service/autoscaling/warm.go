@@ -188,7 +188,8 @@ func (l *look) followWarmed(m *fsm.ScalingMember, i fsm.Instance, gone bool) err
 	switch {
 	case gone:
 		if strings.HasPrefix(m.State, warmedPending) {
-			l.finish(m, fsm.ActivityFailed, "The instance ended on its way into the warm pool. Termination Reason: "+i.Reason.Code+": "+i.Reason.Message)
+			l.finish(m, fsm.ActivityFailed, "The instance was terminated while entering the warm pool. "+
+				"Termination Reason: "+i.Reason.Code+": "+i.Reason.Message)
 			l.failed()
 		}
 		l.drop(m.Instance)
@@ -246,7 +247,7 @@ func (s *Service) turned(ctx context.Context, was fsm.ScalingMember, err error) 
 		if m.Warmed() { // the next one would fail to stop, too
 			l.failed()
 		}
-		if _, err := l.end(m, l.out(fmt.Sprintf("EC2's refusal to start or stop it: %s.", e.Code))); err != nil {
+		if _, err := l.end(m, l.out(fmt.Sprintf("a failure to start or stop it: %s.", e.Code))); err != nil {
 			return err
 		}
 		l.save()

@@ -32,7 +32,7 @@ func poolOf(p fsm.ScalingPart, exists bool) (*types.WarmPoolConfiguration, error
 // checkPool refuses a definition that a group with a warm pool cannot have.
 func (l *look) checkPool() error {
 	if l.pool != nil && weighted(&l.def) {
-		return invalid("A group cannot have both a warm pool and sizes in other units than instances.")
+		return invalid("A group with a warm pool must measure its capacity in instances.")
 	}
 	return nil
 }
@@ -49,7 +49,7 @@ func (s *Service) PutWarmPool(ctx context.Context, c *principal.Caller, in *sdk.
 		}
 		old := cmp.Or(l.pool, &types.WarmPoolConfiguration{})
 		if l.Ending || old.Status == types.WarmPoolStatusPendingDelete {
-			return bad("ScalingActivityInProgress", "The warm pool of %s is being deleted. Try again when it is gone.", l.Name)
+			return bad("ScalingActivityInProgress", "The warm pool of %s is being deleted. Try again when the deletion is complete.", l.Name)
 		}
 		l.pool = &types.WarmPoolConfiguration{
 			MaxGroupPreparedCapacity: cmp.Or(in.MaxGroupPreparedCapacity, old.MaxGroupPreparedCapacity), MinSize: cmp.Or(in.MinSize, new(int32)),

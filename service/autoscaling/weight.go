@@ -38,7 +38,7 @@ func checkWeights(all []types.LaunchTemplateOverrides) error {
 			return invalid("If one override has a WeightedCapacity, each must have an InstanceType and a WeightedCapacity of 1 to %d.", maxWeight)
 		}
 		if other, ok := known[*o.InstanceType]; ok && other != n {
-			return invalid("The instance type %s has two different weights: give it one.", *o.InstanceType)
+			return invalid("The instance type %s has two different weights: specify only one.", *o.InstanceType)
 		}
 		known[*o.InstanceType] = n
 	}

@@ -122,7 +122,7 @@ func TestAGroupThatAsksForSpotInstancesIsToldThatItGetsOthers(t *testing.T) {
 		if len(g.Instances) != 1 || *g.MixedInstancesPolicy.InstancesDistribution.OnDemandPercentageAboveBaseCapacity != onDemand {
 			t.Errorf("%s has %d instances and the distribution %+v", name, len(g.Instances), g.MixedInstancesPolicy.InstancesDistribution)
 		}
-		if strings.Contains(cause, "no Spot capacity") != (name == "spot") {
+		if strings.Contains(cause, "Spot capacity is not available") != (name == "spot") {
 			t.Errorf("%s: %s", name, cause)
 		}
 	}

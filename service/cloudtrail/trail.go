@@ -171,7 +171,7 @@ func (t *Trail) keep(ctx context.Context, events []fsm.AuditEvent, wait bool) {
 		case <-ctx.Done():
 			return
 		case <-late.C:
-			t.cfg.Log.Warn("a change was answered before its audit event was recorded", "request", e.event.RequestID, "op", e.event.Name)
+			t.cfg.Log.Warn("responded to a request before its audit event was recorded", "request", e.event.RequestID, "op", e.event.Name)
 			return
 		}
 	}
@@ -189,7 +189,7 @@ func (t *Trail) put(e *entry) bool {
 	defer t.mu.Unlock()
 	if len(t.queue) >= maxQueue {
 		if t.dropped++; t.dropped == 1 {
-			t.cfg.Log.Error("audit events are lost: too many wait for the control group")
+			t.cfg.Log.Error("audit events dropped: too many are queued for the control group")
 		}
 		return false
 	}
@@ -229,11 +229,11 @@ func (t *Trail) Run(ctx context.Context) error {
 			t.flush(ctx)
 		case <-tick.After(lookEvery):
 			if err := t.abandoned(ctx); err != nil && ctx.Err() == nil {
-				t.cfg.Log.Warn("calls whose answer is lost are not recorded yet", "err", err)
+				t.cfg.Log.Warn("cannot record calls with a lost response yet", "err", err)
 			}
 		case <-prune.C:
 			if err := t.Prune(ctx); err != nil && ctx.Err() == nil {
-				t.cfg.Log.Warn("old audit events stay", "err", err)
+				t.cfg.Log.Warn("cannot delete expired audit events", "err", err)
 			}
 		case <-ctx.Done():
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
@@ -257,10 +257,10 @@ func (t *Trail) flush(ctx context.Context) {
 		}
 		for err := t.cfg.Group.Propose(ctx, cmd); err != nil; err = t.again(ctx, cmd) {
 			if ctx.Err() != nil {
-				t.cfg.Log.Error("audit events are lost with this process", "count", len(batch), "err", err)
+				t.cfg.Log.Error("queued audit events lost at shutdown", "count", len(batch), "err", err)
 				return
 			}
-			t.cfg.Log.Warn("audit events wait", "count", len(batch), "err", err)
+			t.cfg.Log.Warn("audit events are delayed", "count", len(batch), "err", err)
 			select {
 			case <-time.After(time.Second):
 			case <-ctx.Done():
@@ -270,7 +270,7 @@ func (t *Trail) flush(ctx context.Context) {
 			close(e.done)
 		}
 		if err := t.trim(ctx, batch); err != nil && ctx.Err() == nil {
-			t.cfg.Log.Warn("too many audit events stay", "err", err)
+			t.cfg.Log.Warn("cannot delete excess audit events", "err", err)
 		}
 	}
 }
@@ -436,7 +436,7 @@ func identityType(op string, c *principal.Caller) string {
 // index returns the log index that this node's state has reached. Every change made by this node is at or below it.
 func (t *Trail) index() (index uint64) {
 	if err := t.cfg.Group.View(func(v *fsm.View) error { index = v.Index(); return nil }); err != nil {
-		t.cfg.Log.Warn("the index of a change is not known", "err", err)
+		t.cfg.Log.Warn("cannot determine the log index of a change", "err", err)
 	}
 	return index
 }
@@ -447,7 +447,7 @@ func (t *Trail) uuid() string {
 	_, err := io.ReadFull(t.cfg.Rand, b[:])
 	t.mu.Unlock()
 	if err != nil {
-		t.cfg.Log.Error("an audit event has no id of its own", "err", err)
+		t.cfg.Log.Error("cannot generate a unique audit event ID", "err", err)
 	}
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])

@@ -43,7 +43,9 @@ func (s *Service) actionOf(owner fsm.AccountID, arn string) (action, error) {
 	case parts[2] == "autoscaling" && parts[4] == string(owner) && parts[5] == "scalingPolicy":
 		return action{policy: arn}, nil
 	}
-	return action{}, bad("ValidationError", "The action %s is not supported: give arn:aws:automate:%s:ec2:stop, terminate, reboot or recover, the ARN of a scaling policy, or that of a notification target, arn:aws:sns:%s:%s:NAME.", arn, s.cfg.Region, s.cfg.Region, owner)
+	return action{}, bad("ValidationError", "The action %s is not supported: specify arn:aws:automate:%s:ec2:stop, "+
+		"terminate, reboot or recover, the ARN of a scaling policy, or that of a notification target, "+
+		"arn:aws:sns:%s:%s:NAME.", arn, s.cfg.Region, s.cfg.Region, owner)
 }
 
 // checkActions refuses actions that could not be done.
@@ -56,18 +58,18 @@ func (s *Service) checkActions(v *fsm.View, c *principal.Caller, in *definition)
 		if a.instance != "" {
 			id := instanceOf(in)
 			if i, ok := fsm.Instances.Get(v, fsm.InstanceID(id)); id == "" || !ok || i.Account != account(c) {
-				return bad("ValidationError", "The action %s needs an alarm on a metric of an instance of yours, with the dimension InstanceId.", arn)
+				return bad("ValidationError", "The action %s requires an alarm on a metric of one of your instances, with the dimension InstanceId.", arn)
 			}
 			continue
 		}
 		if a.policy != "" {
 			if _, ok := fsm.ScalingPolicyOf(v, account(c), arn); !ok {
-				return bad("ValidationError", "The action %s names no scaling policy.", arn)
+				return bad("ValidationError", "The action %s does not refer to a scaling policy.", arn)
 			}
 			continue
 		}
 		if _, ok := targetOf(v, account(c), a.topic); !ok {
-			return bad("ValidationError", "The action %s names no notification target. The operator of this region adds one with: hive notification-target add", arn)
+			return bad("ValidationError", "The action %s does not refer to a notification target. An operator can add one with: hive notification-target add", arn)
 		}
 	}
 	return nil
@@ -95,7 +97,7 @@ func (s *Service) settle(ctx context.Context, x fsm.Alarm) {
 		done, err := s.act(ctx, x, arn)
 		if ctx.Err() != nil || !done && !late {
 			if err != nil {
-				s.cfg.Log.WarnContext(ctx, "the action of an alarm has failed and is tried again", "alarm", x.Name, "account", x.Account, "action", arn, "err", err)
+				s.cfg.Log.WarnContext(ctx, "alarm action failed; will retry", "alarm", x.Name, "account", x.Account, "action", arn, "err", err)
 			}
 			continue
 		}
@@ -115,7 +117,7 @@ func (s *Service) settle(ctx context.Context, x fsm.Alarm) {
 			return nil
 		})
 		if err != nil && ctx.Err() == nil {
-			s.cfg.Log.WarnContext(ctx, "the action of an alarm is done and cannot be recorded", "alarm", x.Name, "err", err)
+			s.cfg.Log.WarnContext(ctx, "cannot record a completed alarm action", "alarm", x.Name, "err", err)
 		}
 	}
 }
@@ -141,7 +143,7 @@ func (s *Service) act(ctx context.Context, x fsm.Alarm, arn string) (done bool, 
 		return false, err
 	}
 	if !ok {
-		return true, fmt.Errorf("there is no notification target %s any more", a.topic)
+		return true, fmt.Errorf("notification target %s no longer exists", a.topic)
 	}
 	body, err := s.message(x, &d)
 	if err == nil {

@@ -48,7 +48,7 @@ func (s *Service) PutMetricAlarm(ctx context.Context, c *principal.Caller, in *s
 	}
 	random := make([]byte, 9)
 	if _, err := io.ReadFull(s.cfg.Rand, random); err != nil {
-		return nil, fmt.Errorf("draw an id: %w", err)
+		return nil, fmt.Errorf("generate an ID: %w", err)
 	}
 	now := s.cfg.Clock().UnixMilli()
 	err = s.change(ctx, func(d *fsm.Draft) error {
@@ -106,7 +106,7 @@ func (s *Service) checkAlarm(ctx context.Context, c *principal.Caller, in *defin
 		"EvaluationInterval": in.EvaluationInterval != nil, "ActionConfiguration": in.ActionConfiguration != nil, "ThresholdMetricId": in.ThresholdMetricId != nil,
 	} {
 		if given {
-			return invalid("The parameter %s is not supported: leave it out.", name)
+			return invalid("The parameter %s is not supported. Omit it.", name)
 		}
 	}
 	switch {
@@ -115,17 +115,18 @@ func (s *Service) checkAlarm(ctx context.Context, c *principal.Caller, in *defin
 	case in.Threshold == nil:
 		return missing("Threshold")
 	case math.IsNaN(*in.Threshold) || math.IsInf(*in.Threshold, 0):
-		return invalid("The value %v for parameter Threshold is invalid: give a finite number.", *in.Threshold)
+		return invalid("The value %v for parameter Threshold is invalid: specify a finite number.", *in.Threshold)
 	case in.ComparisonOperator == "":
 		return missing("ComparisonOperator")
 	case operators[in.ComparisonOperator] == nil:
 		return invalid("The value %s for parameter ComparisonOperator is invalid: anomaly detection is not supported.", in.ComparisonOperator)
 	case aws.ToInt32(in.DatapointsToAlarm) > *in.EvaluationPeriods:
-		return bad("ValidationError", "The alarm must have at most as many DatapointsToAlarm as EvaluationPeriods.")
+		return bad("ValidationError", "The alarm must not have more DatapointsToAlarm than EvaluationPeriods.")
 	case in.TreatMissingData != nil && !slices.Contains([]string{"breaching", "notBreaching", "ignore", "missing"}, *in.TreatMissingData):
-		return invalid("The value %s for parameter TreatMissingData is invalid: give breaching, notBreaching, ignore or missing.", *in.TreatMissingData)
+		return invalid("The value %s for parameter TreatMissingData is invalid: specify breaching, notBreaching, ignore or missing.", *in.TreatMissingData)
 	case in.EvaluateLowSampleCountPercentile != nil && !slices.Contains([]string{"evaluate", "ignore"}, *in.EvaluateLowSampleCountPercentile):
-		return invalid("The value %s for parameter EvaluateLowSampleCountPercentile is invalid: give evaluate or ignore.", *in.EvaluateLowSampleCountPercentile)
+		return invalid("The value %s for parameter EvaluateLowSampleCountPercentile is invalid: "+
+			"specify evaluate or ignore.", *in.EvaluateLowSampleCountPercentile)
 	}
 	queries, err := queriesOf(in)
 	if err != nil {
@@ -136,7 +137,7 @@ func (s *Service) checkAlarm(ctx context.Context, c *principal.Caller, in *defin
 	}
 	period := periodOf(queries)
 	if span := period * int64(*in.EvaluationPeriods); span > 7*86400 || period < 3600 && span > 86400 {
-		return bad("ValidationError", "The alarm must look at one day at most, or at seven if its period is an hour or longer.")
+		return bad("ValidationError", "The alarm must not evaluate more than one day of data, or seven days if its period is an hour or longer.")
 	}
 	_, err = s.alarmSeries(ctx, c.Account, queries, span{}) // an empty range checks the expressions without data
 	return err
@@ -146,7 +147,7 @@ func (s *Service) checkAlarm(ctx context.Context, c *principal.Caller, in *defin
 func queriesOf(in *definition) ([]types.MetricDataQuery, error) {
 	if len(in.Metrics) > 0 {
 		if in.MetricName != nil || in.Namespace != nil || in.Period != nil || in.Statistic != "" || in.ExtendedStatistic != nil || len(in.Dimensions) > 0 {
-			return nil, bad("ValidationError", "The alarm must have either Metrics or MetricName, with the parameters that belong to it.")
+			return nil, bad("ValidationError", "The alarm must have either Metrics or MetricName and its related parameters.")
 		}
 		shown := 0
 		for _, q := range in.Metrics {
@@ -235,7 +236,7 @@ func (s *Service) SetAlarmState(ctx context.Context, c *principal.Caller, in *sd
 	return &sdk.SetAlarmStateOutput{}, s.change(ctx, func(d *fsm.Draft) error {
 		x, ok := fsm.Alarms.Read(d, fsm.AlarmKey(account(c), *in.AlarmName))
 		if !ok {
-			return protocol.Errorf(404, "ResourceNotFound", "There is no alarm %s.", *in.AlarmName)
+			return protocol.Errorf(404, "ResourceNotFound", "The alarm %s does not exist.", *in.AlarmName)
 		}
 		return s.turn(d, x, verdict{state: string(in.StateValue), reason: *in.StateReason, data: aws.ToString(in.StateReasonData)})
 	})
@@ -260,7 +261,7 @@ func alarmName(c *principal.Caller, arn string) (string, bool) {
 }
 
 func noAlarm(arn string) *protocol.Error {
-	return protocol.Errorf(404, "ResourceNotFoundException", "There is no alarm with the ARN %s.", arn)
+	return protocol.Errorf(404, "ResourceNotFoundException", "The alarm with the ARN %s does not exist.", arn)
 }
 
 func (s *Service) retag(ctx context.Context, c *principal.Caller, arn string, change func([]fsm.Tag) ([]fsm.Tag, error)) error {

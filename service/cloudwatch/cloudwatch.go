@@ -50,11 +50,11 @@ func refusal(err error) error {
 	case !errors.As(err, &refused):
 		return err
 	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return bad("LimitExceeded", "The maximum limit of %d alarms has already been reached. Ask the operator of this region for more.", refused.Limit)
+		return bad("LimitExceeded", "The maximum limit of %d alarms has already been reached. Contact your operator to request a quota increase.", refused.Limit)
 	case errors.Is(err, fsm.ErrConflict):
 		return protocol.Errorf(http.StatusTooManyRequests, "ConcurrentModificationException", "More than one process tried to modify a resource at the same time.")
 	}
-	return fmt.Errorf("no words of CloudWatch for this refusal: %w", err)
+	return fmt.Errorf("no CloudWatch error code for: %w", err)
 }
 
 func bad(code, format string, args ...any) *protocol.Error {

@@ -16,7 +16,7 @@ const (
 
 func tooManyDatapoints() error {
 	return invalid("The collection MetricDataQueries must have fewer data points: " +
-		"ask for a shorter time, or a longer Period.")
+		"specify a shorter time range or a longer Period.")
 }
 
 func tooManySeries() error {

@@ -81,7 +81,7 @@ func checkQueries(account string, queries []types.MetricDataQuery) error {
 		case seen[id]:
 			return bad("ValidationError", "The values for parameter id in MetricDataQueries are not unique: %s.", id)
 		case aws.ToString(q.AccountId) != "" && *q.AccountId != account:
-			return invalid("The value %s for parameter AccountId is invalid: an account reads its own metrics only.", *q.AccountId)
+			return invalid("The value %s for parameter AccountId is invalid: an account can read only its own metrics.", *q.AccountId)
 		case (q.MetricStat == nil) == (q.Expression == nil):
 			return bad("ValidationError", "The query %s must have either a MetricStat or an Expression.", id)
 		}

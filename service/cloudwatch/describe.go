@@ -136,7 +136,7 @@ type event struct {
 // DescribeAlarmHistory returns what has happened to alarms, the newest first unless the caller asks for the other order.
 func (s *Service) DescribeAlarmHistory(ctx context.Context, c *principal.Caller, in *sdk.DescribeAlarmHistoryInput) (*sdk.DescribeAlarmHistoryOutput, error) {
 	if in.AlarmContributorId != nil {
-		return nil, invalid("The parameter AlarmContributorId is not supported: leave it out.")
+		return nil, invalid("The parameter AlarmContributorId is not supported. Omit it.")
 	}
 	page, err := pageOf(in.NextToken, in.MaxRecords, 100)
 	if err != nil {

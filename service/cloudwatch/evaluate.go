@@ -71,7 +71,7 @@ func (e *evaluation) results() ([]types.MetricDataResult, error) {
 			return nil, err
 		}
 		if v.scalar {
-			return nil, expressionError(*q.Id, "the result is a number, and must be a time series: TIME_SERIES makes one of it")
+			return nil, expressionError(*q.Id, "the result is a scalar but must be a time series: convert it with TIME_SERIES")
 		}
 		if size += v.size() + resultCost*int64(len(v.series)); size > maxWork { // many queries can return one value
 			return nil, tooManyDatapoints()
@@ -111,7 +111,7 @@ func (e *evaluation) query(id string) (value, error) {
 		e.done[id] = v
 		return v, err
 	}
-	return value{}, expressionError(id, "there is no query with this id")
+	return value{}, expressionError(id, "no query has this ID")
 }
 
 // start returns the start of the first period: the request's, rounded down. Older ranges are rounded further if the

@@ -31,7 +31,7 @@ func (a Executor) Instance(ctx context.Context, account fsm.AccountID, id, what 
 		return false, err
 	}
 	if i.Account != account || i.State == fsm.InstanceTerminated || i.State == fsm.InstanceShuttingDown {
-		return true, fmt.Errorf("the instance %s is gone", id)
+		return true, fmt.Errorf("the instance %s no longer exists", id)
 	}
 	if what == "recover" {
 		return a.recoverInstance(ctx, &i)

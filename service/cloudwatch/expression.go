@@ -36,7 +36,7 @@ func (e *evaluation) expression(q *types.MetricDataQuery) (value, error) {
 		return value{}, p.fail("Metrics Insights queries are not supported: use SEARCH")
 	}
 	if !ok || len(tokens) == 0 {
-		return value{}, p.fail("it cannot be read")
+		return value{}, p.fail("it cannot be parsed")
 	}
 	v, err := p.binary(0)
 	if err == nil && len(p.tokens) > 0 {
@@ -180,7 +180,7 @@ func (p *parser) unary() (value, error) {
 	defer func() { p.depth-- }()
 	switch t := p.take(); {
 	case t == "":
-		return value{}, p.fail("it ends too early")
+		return value{}, p.fail("it ends unexpectedly")
 	case t == "-":
 		v, err := p.unary()
 		if err != nil {
@@ -202,7 +202,7 @@ func (p *parser) unary() (value, error) {
 	case unicode.IsDigit(rune(t[0])) || t[0] == '.':
 		f, err := strconv.ParseFloat(t, 64)
 		if err != nil {
-			return value{}, p.fail("%s is no number", t)
+			return value{}, p.fail("%s is not a number", t)
 		}
 		return scalar(f), nil
 	case p.next() == "(":

@@ -97,12 +97,12 @@ func TestExpressionsComputeWithMetrics(t *testing.T) {
 		`SEARCH('{Shop,Site} MetricName="Orders"', 'Sum', 60)`: "a Orders: 0=1 1=2 2=4; b Orders: 0=10 2=30",
 		`SUM(SEARCH('{Shop,Site} orders', 'Sum', 60))`:         "e: 0=11 1=2 2=34",
 		`SEARCH('{Shop} Orders', 'Sum', 60)`:                   "",
-		"SUM(m1)":                                              "the result is a number, and must be a time series: TIME_SERIES makes one of it",
-		"m1+":                                                  "it ends too early",
+		"SUM(m1)":                                              "the result is a scalar but must be a time series: convert it with TIME_SERIES",
+		"m1+":                                                  "it ends unexpectedly",
 		"e+1":                                                  "",
 		"(m1":                                                  "a parenthesis is not closed",
 		"m1 m2":                                                "m2 is not expected",
-		"ANOMALY_DETECTION_BAND(m1)":                           "the function ANOMALY_DETECTION_BAND does not exist here, or not for this argument",
+		"ANOMALY_DETECTION_BAND(m1)":                           "the function ANOMALY_DETECTION_BAND is not supported, or does not accept this argument",
 		strings.Repeat("(", 200):                               "it is nested too deeply",
 	} {
 		got := ask(expression)

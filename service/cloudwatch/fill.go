@@ -59,7 +59,7 @@ func (p *parser) fill() (value, error) {
 		}
 	}
 	if !comma || !p.accept(")") || x.scalar || len(filler.series) > 1 {
-		return value{}, p.fail("FILL needs time series, and then a number, one time series, REPEAT or LINEAR")
+		return value{}, p.fail("FILL requires time series, followed by a number, one time series, REPEAT or LINEAR")
 	}
 	return p.dense(x, func(s series, t int64) float64 {
 		switch i, found := s.find(t); {

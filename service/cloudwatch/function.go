@@ -86,7 +86,7 @@ func (p *parser) call(name string) (value, error) {
 			return value{}, err
 		}
 	case len(args) != 1:
-		return value{}, p.fail("the function %s does not exist here, or not with %d arguments", name, len(args))
+		return value{}, p.fail("the function %s is not supported, or does not accept %d arguments", name, len(args))
 	}
 	return p.apply(name, args[0])
 }
@@ -124,7 +124,7 @@ func (p *parser) apply(name string, x value) (value, error) {
 		isEmpty := func(s series) bool { return len(s.samples) == 0 }
 		return value{all: true, series: slices.DeleteFunc(slices.Clone(x.series), isEmpty)}, nil
 	}
-	return value{}, p.fail("the function %s does not exist here, or not for this argument", name)
+	return value{}, p.fail("the function %s is not supported, or does not accept this argument", name)
 }
 
 // summary reduces a series to a number. That is NaN if it is not defined without values.
@@ -201,7 +201,7 @@ func (p *parser) slice(args []value) (value, error) {
 	bounds := [2]int{0, len(array)}
 	for i, index := range args[1:] {
 		if args[0].scalar || !index.scalar || math.IsNaN(index.number) {
-			return value{}, p.fail("a part of an array is selected by numbers, and a metric without data gives none")
+			return value{}, p.fail("array bounds must be numbers, and a metric without data has no value")
 		}
 		bounds[i] = int(min(max(index.number, 0), float64(len(array))))
 	}
@@ -223,7 +223,7 @@ func (p *parser) sort() (value, error) {
 		}
 	}
 	if !p.accept(")") || !commas || x.scalar || summaries[by] == nil || sign == 0 {
-		return value{}, p.fail("SORT needs an array, a function and an order: SORT(METRICS(), AVG, DESC)")
+		return value{}, p.fail("SORT requires an array, a function and an order: SORT(METRICS(), AVG, DESC)")
 	}
 	if err := p.spend(x.size()); err != nil {
 		return value{}, err
@@ -244,7 +244,7 @@ func (p *parser) sort() (value, error) {
 func (p *parser) metrics() (value, error) {
 	with, _ := p.quoted()
 	if p.take() != ")" {
-		return value{}, p.fail("METRICS takes one text at most")
+		return value{}, p.fail("METRICS accepts at most one string")
 	}
 	var all []value
 	for _, q := range p.queries {

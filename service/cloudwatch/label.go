@@ -25,7 +25,7 @@ func (e *evaluation) setZone(options *types.LabelOptions) error {
 	}
 	t, err := time.ParseInLocation("-0700", *options.Timezone, time.UTC)
 	if err != nil {
-		return invalid("The value %s for parameter LabelOptions.Timezone is invalid: give an offset such as +0130.",
+		return invalid("The value %s for parameter LabelOptions.Timezone is invalid: specify an offset such as +0130.",
 			*options.Timezone)
 	}
 	e.zone = t.Location()

@@ -24,7 +24,7 @@ const (
 // ListMetrics lists the account's metrics with data of the last two weeks.
 func (s *Service) ListMetrics(ctx context.Context, c *principal.Caller, in *sdk.ListMetricsInput) (*sdk.ListMetricsOutput, error) {
 	if owner := aws.ToString(in.OwningAccount); owner != "" && owner != c.Account {
-		return nil, invalid("The value %s for parameter OwningAccount is invalid: an account lists its own metrics only.", owner)
+		return nil, invalid("The value %s for parameter OwningAccount is invalid: an account can list only its own metrics.", owner)
 	}
 	since := s.cfg.Clock().Add(-listed)
 	if in.RecentlyActive != "" {

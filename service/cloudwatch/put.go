@@ -36,7 +36,7 @@ func (s *Service) PutMetricData(ctx context.Context, c *principal.Caller, in *sd
 	case strings.HasPrefix(namespace, "AWS/"):
 		return nil, invalid("The value AWS/ for parameter Namespace is invalid.")
 	case !printable(namespace):
-		return nil, invalid("The value for parameter Namespace must have only printable ASCII characters, and one that is no space.")
+		return nil, invalid("The value for parameter Namespace must have only printable ASCII characters and must not be blank.")
 	}
 	all, err := pointsOf(in, s.cfg.Clock())
 	if err != nil {
@@ -48,9 +48,9 @@ func (s *Service) PutMetricData(ctx context.Context, c *principal.Caller, in *sd
 	err = s.cfg.Points.Put(ctx, all)
 	switch {
 	case errors.Is(err, points.ErrTooMany):
-		return nil, bad("LimitExceeded", "The account has %d metrics with data of the last two weeks, which is as many as it can have.", points.MaxMetrics)
+		return nil, bad("LimitExceeded", "The account has reached its limit of %d metrics with data in the past two weeks.", points.MaxMetrics)
 	case errors.Is(err, points.ErrOneCopy):
-		s.cfg.Log.WarnContext(ctx, "data of metrics was refused", "account", c.Account, "err", err)
+		s.cfg.Log.WarnContext(ctx, "metric data rejected", "account", c.Account, "err", err)
 		return nil, s.steps.Service.InDoubt
 	}
 	return &sdk.PutMetricDataOutput{}, err
@@ -105,7 +105,7 @@ func pointOf(d *types.MetricDatum, path string, now time.Time) (points.Point, er
 	p := points.Point{Unit: string(d.Unit), Time: now.Unix()}
 	p.Series.Name = *d.MetricName
 	if !printable(p.Series.Name) {
-		return p, invalid("The value for parameter %sMetricName must have only printable ASCII characters, and one that is no space.", path)
+		return p, invalid("The value for parameter %sMetricName must have only printable ASCII characters and must not be blank.", path)
 	}
 	var err error
 	if p.Series.Dimensions, err = dimensionsOf(d.Dimensions, path+"Dimensions"); err != nil {
@@ -124,7 +124,7 @@ func pointOf(d *types.MetricDatum, path string, now time.Time) (points.Point, er
 	case 1:
 		p.Fine = true
 	default:
-		return p, invalid("The value %d for parameter %sStorageResolution is invalid: give 1 or 60.", *d.StorageResolution, path)
+		return p, invalid("The value %d for parameter %sStorageResolution is invalid: specify 1 or 60.", *d.StorageResolution, path)
 	}
 	p.Set, err = setOf(d, path)
 	return p, err
@@ -187,7 +187,7 @@ func valueSet(d *types.MetricDatum, path string) (points.Set, error) {
 		}
 	}
 	if len(values) == 0 {
-		return points.Set{}, invalid("The collection %sCounts must have a number above 0.", path)
+		return points.Set{}, invalid("The collection %sCounts must have a value greater than 0.", path)
 	}
 	return points.Sampled(values), nil
 }
@@ -232,9 +232,9 @@ func dimensionsOf(in []types.Dimension, path string) ([]points.Dimension, error)
 		case !printable(name) || strings.HasPrefix(name, ":"):
 			return nil, invalid("The value for parameter %s.member.%d.Name must have only printable ASCII characters, and not begin with a colon.", path, i+1)
 		case !printable(value):
-			return nil, invalid("The value for parameter %s.member.%d.Value must have only printable ASCII characters, and one that is no space.", path, i+1)
+			return nil, invalid("The value for parameter %s.member.%d.Value must have only printable ASCII characters and must not be blank.", path, i+1)
 		case seen[name]:
-			return nil, invalid("The dimension %s is given twice in %s.", name, path)
+			return nil, invalid("The dimension %s is specified more than once in %s.", name, path)
 		}
 		seen[name] = true
 		out = append(out, points.Dimension{Name: name, Value: value})

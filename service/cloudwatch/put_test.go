@@ -43,7 +43,7 @@ func TestBadDataIsRefusedWithItsPlace(t *testing.T) {
 		"no more than two hours in the future":                             {MetricName: name, Value: one, Timestamp: aws.Time(r.now.Add(3 * time.Hour))},
 		"The value NaN for parameter MetricData.member.1.Value is invalid": {MetricName: name, Value: aws.Float64(math.NaN())},
 		"must have the same number of elements":                            {MetricName: name, Values: []float64{1, 2}, Counts: []float64{1}},
-		"The dimension a is given twice":                                   {MetricName: name, Value: one, Dimensions: []types.Dimension{{Name: aws.String("a"), Value: name}, {Name: aws.String("a"), Value: name}}},
+		"The dimension a is specified more than once":                      {MetricName: name, Value: one, Dimensions: []types.Dimension{{Name: aws.String("a"), Value: name}, {Name: aws.String("a"), Value: name}}},
 		"StorageResolution is invalid":                                     {MetricName: name, Value: one, StorageResolution: aws.Int32(5)},
 		"printable ASCII":                                                  {MetricName: aws.String("\x00"), Value: one},
 	} {

@@ -25,7 +25,7 @@ func (p *parser) search() (value, error) {
 		return value{}, p.fail("the period of SEARCH is not valid")
 	}
 	if !p.accept(")") || !quoted || !comma || statisticOf(stat) == nil {
-		return value{}, p.fail(`SEARCH needs a text and a statistic: SEARCH('{AWS/EC2,InstanceId} CPU', 'Average', 300)`)
+		return value{}, p.fail("SEARCH requires a search expression and a statistic: SEARCH('{AWS/EC2,InstanceId} CPU', 'Average', 300)")
 	}
 	found, err := p.find(text)
 	if err != nil {
@@ -86,7 +86,7 @@ func (p *parser) find(text string) (out []points.Series, err error) {
 
 func (p *parser) spendOnSearch(cost int) error {
 	if p.searchWork += int64(cost); p.searchWork > maxSearchWork {
-		return p.fail("the searches are too broad: name a namespace in braces, or use fewer terms")
+		return p.fail("the searches are too broad: specify a namespace in braces, or use fewer terms")
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (p *searchParser) accept(token string) bool {
 // word takes a name or a value. It is exact if it is in double quotes.
 func (p *searchParser) word() (text string, exact bool) {
 	if len(p.tokens) == 0 {
-		p.fail("ends too early")
+		p.fail("ends unexpectedly")
 		return "", false
 	}
 	text, p.tokens = p.tokens[0], p.tokens[1:]

@@ -73,7 +73,7 @@ func TestABrokenAlarmAffectsNoOther(t *testing.T) {
 	})
 	check(0, stateAlarm, stateUnknown, stateAlarm)
 	r.View(func(v *fsm.View) {
-		if x, _ := fsm.Alarms.Get(v, key); !strings.Contains(x.Reason, "TIME_SERIESX does not exist") {
+		if x, _ := fsm.Alarms.Get(v, key); !strings.Contains(x.Reason, "TIME_SERIESX is not supported") {
 			t.Errorf("the reason is %q", x.Reason)
 		}
 	})

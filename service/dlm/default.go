@@ -42,13 +42,13 @@ func (x *simple) given() bool {
 func putDefault(d *types.PolicyDetails, x simple, in *types.PolicyDetails) error {
 	if in != nil {
 		if x.given() {
-			return invalid("The members of a default policy can be in the request or in its PolicyDetails, and not in both.")
+			return invalid("Specify the settings of a default policy either in the request or in PolicyDetails, but not in both.")
 		}
 		if in.PolicyLanguage == types.PolicyLanguageValuesStandard {
-			return invalid("The PolicyLanguage of a default policy is SIMPLIFIED.")
+			return invalid("The PolicyLanguage of a default policy must be SIMPLIFIED.")
 		}
 		if in.ResourceType != "" && in.ResourceType != ofVolumes || in.PolicyType != "" && in.PolicyType != types.PolicyTypeValuesEbsSnapshotManagement {
-			return invalid("Default policies for images are not supported: give the ResourceType VOLUME and the PolicyType EBS_SNAPSHOT_MANAGEMENT.")
+			return invalid("Default policies for images are not supported: specify the ResourceType VOLUME and the PolicyType EBS_SNAPSHOT_MANAGEMENT.")
 		}
 		if err := supports(in, "PolicyLanguage", "PolicyType", "ResourceType", "CreateInterval", "RetainInterval", "CopyTags", "ExtendDeletion", "CrossRegionCopyTargets", "Exclusions"); err != nil {
 			return err
@@ -71,9 +71,9 @@ func putDefault(d *types.PolicyDetails, x simple, in *types.PolicyDetails) error
 	}
 	switch between, kept := *d.CreateInterval, *d.RetainInterval; {
 	case len(x.regions) > 0:
-		return invalid("CrossRegionCopyTargets are not supported: there is only this region. Leave them out.")
+		return invalid("CrossRegionCopyTargets are not supported: the cluster has only one Region. Omit them.")
 	case aws.ToBool(x.extend):
-		return invalid("ExtendDeletion is not supported: the last snapshot of a deleted volume stays, and you can delete it yourself. Leave it out.")
+		return invalid("ExtendDeletion is not supported: the last snapshot of a deleted volume is retained until you delete it. Omit it.")
 	case between < 1 || between > mostBetween:
 		return invalid("CreateInterval must be from 1 to %d days.", mostBetween)
 	case kept < leastKept || kept > mostKept || kept <= between:
@@ -84,7 +84,7 @@ func putDefault(d *types.PolicyDetails, x simple, in *types.PolicyDetails) error
 	}
 	for _, kind := range d.Exclusions.ExcludeVolumeTypes {
 		if !slices.Contains(volumeTypes, kind) {
-			return invalid("The type %s in ExcludeVolumeTypes is not valid: give standard, gp2, gp3, io1, io2, st1 or sc1.", kind)
+			return invalid("The type %s in ExcludeVolumeTypes is not valid: specify standard, gp2, gp3, io1, io2, st1 or sc1.", kind)
 		}
 	}
 	return checkTags("ExcludeTags", d.Exclusions.ExcludeTags, false)
@@ -95,7 +95,7 @@ var volumeTypes = []string{"standard", "gp2", "gp3", "io1", "io2", "st1", "sc1"}
 // newDefault returns what a new default policy does.
 func newDefault(in *sdk.CreateLifecyclePolicyInput) (*types.PolicyDetails, error) {
 	if in.DefaultPolicy != types.DefaultPolicyTypeValuesVolume {
-		return nil, invalid("The DefaultPolicy %s is not supported: it would create images. VOLUME creates snapshots of all volumes.", in.DefaultPolicy)
+		return nil, invalid("The DefaultPolicy %s is not supported: it would create images. Use VOLUME to create snapshots of all volumes.", in.DefaultPolicy)
 	}
 	d := &types.PolicyDetails{
 		PolicyLanguage: types.PolicyLanguageValuesSimplified, PolicyType: types.PolicyTypeValuesEbsSnapshotManagement, ResourceType: ofVolumes,

@@ -37,10 +37,10 @@ func check(d *types.PolicyDetails) error {
 	case types.PolicyTypeValuesImageManagement:
 		return invalid("The PolicyType IMAGE_MANAGEMENT is not supported: use EBS_SNAPSHOT_MANAGEMENT with the resource type INSTANCE, and register images of the snapshots when you need them.")
 	default:
-		return invalid("The PolicyType %s is not supported: copies of snapshots that other accounts share are made with aws ec2 copy-snapshot.", d.PolicyType)
+		return invalid("The PolicyType %s is not supported: use aws ec2 copy-snapshot to copy shared snapshots.", d.PolicyType)
 	}
 	if d.PolicyLanguage == types.PolicyLanguageValuesSimplified {
-		return invalid("The PolicyLanguage SIMPLIFIED is only for default policies: give DefaultPolicy too, or leave PolicyLanguage out.")
+		return invalid("The PolicyLanguage SIMPLIFIED is only for default policies: specify DefaultPolicy too, or omit PolicyLanguage.")
 	}
 	d.PolicyLanguage = types.PolicyLanguageValuesStandard
 	if err := supports(d, "PolicyType", "PolicyLanguage", "ResourceTypes", "ResourceLocations", "TargetTags", "Schedules", "Parameters"); err != nil {
@@ -53,10 +53,10 @@ func check(d *types.PolicyDetails) error {
 		d.ResourceLocations = []types.ResourceLocationValues{types.ResourceLocationValuesCloud}
 	}
 	if d.ResourceLocations[0] != types.ResourceLocationValuesCloud {
-		return invalid("The resource location %s is not supported: give CLOUD, or leave ResourceLocations out.", d.ResourceLocations[0])
+		return invalid("The resource location %s is not supported: specify CLOUD, or omit ResourceLocations.", d.ResourceLocations[0])
 	}
 	if len(d.TargetTags) == 0 {
-		return invalid("TargetTags are needed: they say which resources the policy is for.")
+		return invalid("TargetTags are required to select the resources that the policy applies to.")
 	}
 	if err := checkTags("TargetTags", d.TargetTags, false); err != nil {
 		return err
@@ -65,7 +65,7 @@ func check(d *types.PolicyDetails) error {
 		return err
 	}
 	if len(d.Schedules) == 0 {
-		return invalid("The policy needs at least one schedule.")
+		return invalid("The policy requires at least one schedule.")
 	}
 	for i := range d.Schedules {
 		x := &d.Schedules[i]
@@ -85,7 +85,7 @@ func checkParameters(d *types.PolicyDetails) error {
 	case p == nil:
 		return nil
 	case aws.ToBool(p.NoReboot):
-		return invalid("NoReboot is only for policies of images: leave it out. Instances are never restarted for a snapshot.")
+		return invalid("NoReboot is only for AMI policies. Omit it. Instances are never restarted for a snapshot.")
 	case d.ResourceTypes[0] != ofInstances && (aws.ToBool(p.ExcludeBootVolume) || len(p.ExcludeDataVolumeTags) > 0):
 		return invalid("ExcludeBootVolume and ExcludeDataVolumeTags are only for policies with the resource type INSTANCE.")
 	}
@@ -94,16 +94,16 @@ func checkParameters(d *types.PolicyDetails) error {
 
 func checkSchedule(x *types.Schedule, resources types.ResourceTypeValues) error {
 	if aws.ToString(x.Name) == "" {
-		return invalid("Each schedule needs a Name.")
+		return invalid("Each schedule requires a Name.")
 	}
 	name := *x.Name
 	switch {
 	case len(x.CrossRegionCopyRules) > 0:
-		return invalid("The schedule %s has CrossRegionCopyRules, which are not supported: there is only this region. Leave them out.", name)
+		return invalid("The schedule %s has CrossRegionCopyRules, which are not supported: the cluster has only one Region. Omit them.", name)
 	case x.ArchiveRule != nil:
-		return invalid("The schedule %s has an ArchiveRule, which is not supported: there is no archive tier. Leave it out.", name)
+		return invalid("The schedule %s has an ArchiveRule, which is not supported: there is no archive tier. Omit it.", name)
 	case x.DeprecateRule != nil:
-		return invalid("The schedule %s has a DeprecateRule, which is only for policies of images: leave it out.", name)
+		return invalid("The schedule %s has a DeprecateRule, which is only for AMI policies. Omit it.", name)
 	case len(x.VariableTags) > 0 && resources != ofInstances:
 		return invalid("The schedule %s has VariableTags, which are only for policies with the resource type INSTANCE.", name)
 	}
@@ -129,11 +129,11 @@ func checkSchedule(x *types.Schedule, resources types.ResourceTypeValues) error 
 // checkRetain checks how long a schedule's snapshots are kept: a number of them, or for a time.
 func checkRetain(name string, r *types.RetainRule) error {
 	if r == nil || (aws.ToInt32(r.Count) > 0) == (aws.ToInt32(r.Interval) > 0) {
-		return invalid("The schedule %s needs a RetainRule with either a Count or an Interval above 0.", name)
+		return invalid("The schedule %s requires a RetainRule with either a Count or an Interval above 0.", name)
 	}
 	if aws.ToInt32(r.Count) > 0 {
 		if r.IntervalUnit != "" {
-			return invalid("The RetainRule of the schedule %s has a Count, so it can have no IntervalUnit.", name)
+			return invalid("The RetainRule of the schedule %s has a Count, so it cannot have an IntervalUnit.", name)
 		}
 		r.Interval = aws.Int32(0)
 		return nil
@@ -143,10 +143,10 @@ func checkRetain(name string, r *types.RetainRule) error {
 		types.RetentionIntervalUnitValuesMonths: 12 * maxYears, types.RetentionIntervalUnitValuesYears: maxYears,
 	}[r.IntervalUnit]
 	if most == 0 {
-		return invalid("The RetainRule of the schedule %s has an Interval, so it needs an IntervalUnit: DAYS, WEEKS, MONTHS or YEARS.", name)
+		return invalid("The RetainRule of the schedule %s has an Interval, so it requires an IntervalUnit: DAYS, WEEKS, MONTHS or YEARS.", name)
 	}
 	if *r.Interval > most {
-		return invalid("The schedule %s can keep snapshots for %d years at most.", name, maxYears)
+		return invalid("The schedule %s can retain snapshots for at most %d years.", name, maxYears)
 	}
 	r.Count = nil
 	return nil
@@ -165,12 +165,12 @@ func checkTags(member string, tags []types.Tag, unique bool) error {
 			return err
 		}
 		if slices.ContainsFunc(seen, func(o fsm.Tag) bool { return o == tag || unique && o.Key == tag.Key }) {
-			return invalid("The key %s is twice in %s.", tag.Key, member)
+			return invalid("The key %s appears more than once in %s.", tag.Key, member)
 		}
 		seen = append(seen, tag)
 	}
 	if unique && len(tags) > maxTags {
-		return invalid("%s can have %d tags at most.", member, maxTags)
+		return invalid("%s can have at most %d tags.", member, maxTags)
 	}
 	return nil
 }
@@ -187,7 +187,7 @@ const (
 func checkVariables(tags []types.Tag) error {
 	for _, t := range tags {
 		if v := aws.ToString(t.Value); v != instanceVariable && v != timeVariable {
-			return invalid("The value %s in VariableTags is not valid: give %s or %s.", v, instanceVariable, timeVariable)
+			return invalid("The value %s in VariableTags is not valid: specify %s or %s.", v, instanceVariable, timeVariable)
 		}
 	}
 	return nil

@@ -56,11 +56,11 @@ func refusal(err error) error {
 		return err
 	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
 		return protocol.Errorf(http.StatusTooManyRequests, "LimitExceededException",
-			"The account has the maximum number of lifecycle policies: %d. Ask the operator of this region for more.", refused.Limit)
+			"The account has reached the maximum number of lifecycle policies: %d. Contact your operator to request a quota increase.", refused.Limit)
 	case errors.Is(err, fsm.ErrConflict):
 		return protocol.Errorf(http.StatusInternalServerError, "InternalServerException", "The policy is being changed by other requests. Try again.")
 	}
-	return fmt.Errorf("no words of Data Lifecycle Manager for this refusal: %w", err)
+	return fmt.Errorf("no Data Lifecycle Manager error code for: %w", err)
 }
 
 func invalid(format string, args ...any) *protocol.Error {

@@ -36,7 +36,7 @@ func (e *execution) expire(ctx context.Context) error {
 		role := *e.role // the authorizer writes to it
 		err := e.cfg.Compute.Do(ctx, &role, &ec2.DeleteSnapshotInput{SnapshotId: aws.String(string(x.ID))})
 		if no := (*protocol.Error)(nil); errors.As(err, &no) && slices.Contains(spared, no.Code) {
-			e.cfg.Log.InfoContext(ctx, "an expired snapshot stays", "snapshot", x.ID, "policy", e.ID, "account", e.Account, "why", no.Message)
+			e.cfg.Log.InfoContext(ctx, "cannot delete an expired snapshot", "snapshot", x.ID, "policy", e.ID, "account", e.Account, "why", no.Message)
 			return nil
 		}
 		return err

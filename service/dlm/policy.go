@@ -56,7 +56,7 @@ func (s *Service) CreateLifecyclePolicy(ctx context.Context, c *principal.Caller
 	}
 	var b [8]byte
 	if _, err := io.ReadFull(s.cfg.Rand, b[:]); err != nil {
-		return nil, fmt.Errorf("draw an id: %w", err)
+		return nil, fmt.Errorf("generate an ID: %w", err)
 	}
 	now := s.cfg.Clock()
 	x := fsm.SnapshotPolicy{
@@ -70,7 +70,7 @@ func (s *Service) CreateLifecyclePolicy(ctx context.Context, c *principal.Caller
 		if x.Default != "" {
 			for _, o := range fsm.SnapshotPolicies.ReadBy(d, fsm.ByAccount, c.Account) {
 				if o.Default == x.Default {
-					return invalid("The account has a default policy for the resource type %s already: %s.", o.Default, o.ID)
+					return invalid("The account already has a default policy for the resource type %s: %s.", o.Default, o.ID)
 				}
 			}
 		}

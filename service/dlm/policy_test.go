@@ -175,7 +175,7 @@ func TestWhatCannotBeDoneIsRefusedByName(t *testing.T) {
 		{"Interval", func(_ *types.PolicyDetails, s *types.Schedule) {
 			s.CreateRule.CronExpression = aws.String("cron(0 17 ? * FRI *)")
 		}},
-		{"for one of the days", func(_ *types.PolicyDetails, s *types.Schedule) {
+		{"for one of the day fields", func(_ *types.PolicyDetails, s *types.Schedule) {
 			s.CreateRule = &types.CreateRule{CronExpression: aws.String("cron(0 17 * * FRI *)")}
 		}},
 		{"never run", func(_ *types.PolicyDetails, s *types.Schedule) {
@@ -190,7 +190,7 @@ func TestWhatCannotBeDoneIsRefusedByName(t *testing.T) {
 		{"100 years", func(_ *types.PolicyDetails, s *types.Schedule) {
 			s.RetainRule = &types.RetainRule{Interval: aws.Int32(101), IntervalUnit: "YEARS"}
 		}},
-		{"twice in TagsToAdd", func(_ *types.PolicyDetails, s *types.Schedule) {
+		{"more than once in TagsToAdd", func(_ *types.PolicyDetails, s *types.Schedule) {
 			s.TagsToAdd = append(tags("a", "b"), tags("a", "c")...)
 		}},
 		{"aws:", func(_ *types.PolicyDetails, s *types.Schedule) { s.TagsToAdd = tags("aws:a", "b") }},

@@ -73,7 +73,7 @@ func (s *Service) reconcileAll(ctx context.Context, swept *time.Time) error {
 				supervise.Do(ctx, policy, func() { err = errors.Join(s.sweep(ctx, &x, i), s.reschedule(ctx, &x, i)) })
 			}
 			if err != nil && ctx.Err() == nil {
-				s.cfg.Log.WarnContext(ctx, "a lifecycle policy cannot be carried out; it is tried again", "policy", x.ID, "account", x.Account, "err", err)
+				s.cfg.Log.WarnContext(ctx, "cannot run lifecycle policy; will retry", "policy", x.ID, "account", x.Account, "err", err)
 			}
 		}
 	}
@@ -132,7 +132,7 @@ func (e *execution) finish(ctx context.Context, failed error) error {
 	message := ""
 	if failed != nil {
 		message = reason(failed)
-		e.cfg.Log.WarnContext(ctx, "the run of a lifecycle policy has failed", "policy", e.ID, "schedule", *e.schedule.Name, "account", e.Account, "err", failed)
+		e.cfg.Log.WarnContext(ctx, "lifecycle policy run failed", "policy", e.ID, "schedule", *e.schedule.Name, "account", e.Account, "err", failed)
 	}
 	return e.change(ctx, func(d *fsm.Draft) error {
 		x, ok := fsm.SnapshotPolicies.Read(d, e.ID)

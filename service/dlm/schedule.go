@@ -22,32 +22,33 @@ var intervals = []int32{1, 2, 3, 4, 6, 8, 12, 24}
 func checkCreate(name string, r *types.CreateRule) error {
 	switch {
 	case r == nil:
-		return invalid("The schedule %s needs a CreateRule.", name)
+		return invalid("The schedule %s requires a CreateRule.", name)
 	case len(r.Scripts) > 0:
-		return invalid("The schedule %s has Scripts, which are not supported: leave them out. Snapshots show a volume as after a loss of power.", name)
+		return invalid("The schedule %s has Scripts, which are not supported. Omit them. Snapshots are crash-consistent.", name)
 	case r.Location != "" && r.Location != types.LocationValuesCloud:
-		return invalid("The Location %s of the schedule %s is not supported: snapshots are always in the region. Give CLOUD, or leave it out.", r.Location, name)
+		return invalid("The Location %s of the schedule %s is not supported: snapshots are always in the region. Specify CLOUD, or omit it.", r.Location, name)
 	}
 	r.Location = types.LocationValuesCloud
 	if aws.ToString(r.CronExpression) != "" {
 		if aws.ToInt32(r.Interval) != 0 || r.IntervalUnit != "" || len(r.Times) > 0 {
-			return invalid("The schedule %s has a CronExpression, so it can have no Interval, IntervalUnit or Times.", name)
+			return invalid("The schedule %s has a CronExpression, so it cannot have Interval, IntervalUnit or Times.", name)
 		}
 		if _, ok := cron.ParseAWS(*r.CronExpression); !ok {
-			return invalid("The CronExpression %s of the schedule %s is not valid: give cron(MINUTE HOUR DAY-OF-MONTH MONTH DAY-OF-WEEK YEAR), with ? for one of the days.", *r.CronExpression, name)
+			return invalid("The CronExpression %s of the schedule %s is not valid: specify cron(MINUTE HOUR "+
+				"DAY-OF-MONTH MONTH DAY-OF-WEEK YEAR), with ? for one of the day fields.", *r.CronExpression, name)
 		}
 		return nil
 	}
 	r.CronExpression = nil
 	if !slices.Contains(intervals, aws.ToInt32(r.Interval)) {
-		return invalid("The schedule %s needs a CronExpression, or an Interval of 1, 2, 3, 4, 6, 8, 12 or 24 hours.", name)
+		return invalid("The schedule %s requires a CronExpression, or an Interval of 1, 2, 3, 4, 6, 8, 12 or 24 hours.", name)
 	}
 	r.IntervalUnit = types.IntervalUnitValuesHours
 	if len(r.Times) == 0 {
 		r.Times = []string{usualTime}
 	}
 	if _, err := time.Parse(clockForm, r.Times[0]); err != nil || len(r.Times[0]) != len(clockForm) {
-		return invalid("The time %s of the schedule %s is not valid: give hh:mm in UTC, such as 03:00.", r.Times[0], name)
+		return invalid("The time %s of the schedule %s is not valid: specify hh:mm in UTC, such as 03:00.", r.Times[0], name)
 	}
 	return nil
 }

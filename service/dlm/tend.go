@@ -102,11 +102,11 @@ func checkTend(x *types.Schedule) error {
 	for _, rule := range x.ShareRules {
 		for _, user := range rule.TargetAccounts {
 			if !isAccount(user) {
-				return invalid("The account %s in the ShareRules of the schedule %s is not valid: give 12 digits.", user, name)
+				return invalid("The account %s in the ShareRules of the schedule %s is not valid: specify 12 digits.", user, name)
 			}
 		}
 		if (aws.ToInt32(rule.UnshareInterval) > 0) != (rule.UnshareIntervalUnit != "") {
-			return invalid("The ShareRules of the schedule %s need both UnshareInterval and UnshareIntervalUnit, or neither.", name)
+			return invalid("The ShareRules of the schedule %s must specify both UnshareInterval and UnshareIntervalUnit, or neither.", name)
 		}
 	}
 	rule := x.FastRestoreRule
@@ -114,9 +114,9 @@ func checkTend(x *types.Schedule) error {
 	case rule == nil:
 		return nil
 	case len(rule.AvailabilityZoneIds) > 0 || len(rule.AvailabilityZones) == 0:
-		return invalid("The FastRestoreRule of the schedule %s needs AvailabilityZones, which are named, and no AvailabilityZoneIds.", name)
+		return invalid("The FastRestoreRule of the schedule %s must specify AvailabilityZones instead of AvailabilityZoneIds.", name)
 	case (aws.ToInt32(rule.Count) > 0) == (aws.ToInt32(rule.Interval) > 0) || (aws.ToInt32(rule.Interval) > 0) != (rule.IntervalUnit != ""):
-		return invalid("The FastRestoreRule of the schedule %s needs either a Count, or an Interval with its IntervalUnit.", name)
+		return invalid("The FastRestoreRule of the schedule %s requires either a Count, or an Interval with its IntervalUnit.", name)
 	}
 	return nil
 }

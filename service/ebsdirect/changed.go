@@ -28,7 +28,7 @@ func (s *Service) ListChangedBlocks(ctx context.Context, c *principal.Caller, in
 			return nil, err
 		}
 		if first.Lineage != second.Lineage {
-			return nil, invalidBlocks(reasonUnrelated, "The snapshots '%s' and '%s' are not of one volume.", first.ID, second.ID)
+			return nil, invalidBlocks(reasonUnrelated, "The snapshots '%s' and '%s' are not from the same volume.", first.ID, second.ID)
 		}
 	}
 	what := string(first.ID) + "/" + string(second.ID)

@@ -111,7 +111,7 @@ func (s *Service) snapshot(ctx context.Context, c *principal.Caller, id *string,
 		err = invalidBlocks(reasonSnapshot, "The snapshot '%s' is in the state '%s': it must be %s.", name, x.State, state)
 	}
 	if err == nil && state == fsm.SnapshotPending && (!x.Direct || x.Recoded) {
-		err = invalidBlocks(reasonSnapshot, "The snapshot '%s' is one of a volume or a copy: no blocks can be put into it.", name)
+		err = invalidBlocks(reasonSnapshot, "The snapshot '%s' was created from a volume or by copying, so blocks cannot be written to it.", name)
 	}
 	return x, err
 }
@@ -122,7 +122,7 @@ func (s *Service) engineError(ctx context.Context, c *principal.Caller, x fsm.Sn
 		return now
 	}
 	return errors.Join(protocol.Errorf(http.StatusInternalServerError, "InternalServerException",
-		"The blocks of snapshot '%s' cannot be reached now. Try again.", x.ID), err)
+		"The blocks of snapshot '%s' are temporarily unavailable. Try again.", x.ID), err)
 }
 
 // StartSnapshot creates a pending snapshot, empty or with the content of a parent.
@@ -196,13 +196,14 @@ func checkStart(in *ebs.StartSnapshotInput) ([]fsm.Tag, error) {
 	}
 	switch size := aws.ToInt64(in.VolumeSize); {
 	case size < 1 || size > 65536:
-		return nil, invalidBlocks(reasonSize, "The volume size of %d GiB is not valid: give 1 to 65536.", size)
+		return nil, invalidBlocks(reasonSize,
+			"The volume size of %d GiB is not valid: specify a value from 1 to 65536.", size)
 	case len(aws.ToString(in.Description)) > base.MaxDescription:
 		return nil, invalidBlocks(reasonParameter, "The description has more than %d characters.", base.MaxDescription)
 	case len(aws.ToString(in.ClientToken)) > 255:
 		return nil, invalidBlocks(reasonParameter, "The client token has more than 255 characters.")
 	case in.Timeout != nil && (*in.Timeout < 10 || *in.Timeout > 4320):
-		return nil, invalidBlocks(reasonParameter, "The timeout of %d minutes is not valid: give 10 to 4320.", *in.Timeout)
+		return nil, invalidBlocks(reasonParameter, "The timeout of %d minutes is not valid: specify a value from 10 to 4320.", *in.Timeout)
 	}
 	list := make([]ec2types.Tag, 0, len(in.Tags))
 	for _, t := range in.Tags {
@@ -227,7 +228,7 @@ func startCommand(
 		case p.State != fsm.SnapshotCompleted:
 			return nil, invalidBlocks(reasonSnapshot, "The snapshot '%s' is not completed.", p.ID)
 		case p.Size > *in.VolumeSize:
-			return nil, invalidBlocks(reasonSize, "The volume size of %d GiB is below that of the parent: %d GiB.", *in.VolumeSize, p.Size)
+			return nil, invalidBlocks(reasonSize, "The volume size of %d GiB is smaller than the parent snapshot: %d GiB.", *in.VolumeSize, p.Size)
 		}
 		parent = &p
 	}
@@ -252,7 +253,7 @@ func (s *Service) PutSnapshotBlock(ctx context.Context, c *principal.Caller, in 
 		return nil, err
 	}
 	if n := aws.ToInt32(in.DataLength); n != BlockSize {
-		return nil, invalidBlocks(reasonBlock, "The data length of %d bytes is not valid: a block has %d.", n, BlockSize)
+		return nil, invalidBlocks(reasonBlock, "The data length of %d bytes is not valid: the block size is %d.", n, BlockSize)
 	}
 	data := make([]byte, BlockSize+1)
 	n, err := io.ReadFull(in.BlockData, data)
@@ -264,7 +265,7 @@ func (s *Service) PutSnapshotBlock(ctx context.Context, c *principal.Caller, in 
 	case n != BlockSize:
 		return nil, invalidBlocks(reasonBlock, "The block has %d bytes, not %d.", n, BlockSize)
 	case text != aws.ToString(in.Checksum):
-		return nil, invalidBlocks(reasonBlock, "The checksum does not match the block: the SHA256 of what has come is %s.", text)
+		return nil, invalidBlocks(reasonBlock, "The checksum does not match the block: the SHA256 of the received data is %s.", text)
 	}
 	if err := s.blocks.WriteBuilder(ctx, x.ID, data[:n], int64(*in.BlockIndex)*BlockSize); err != nil {
 		return nil, s.engineError(ctx, c, x, err)
@@ -288,9 +289,9 @@ func (s *Service) CompleteSnapshot(ctx context.Context, c *principal.Caller, in 
 	case err != nil:
 		return nil, err
 	case aws.ToInt32(in.ChangedBlocksCount) < 0:
-		return nil, invalidBlocks(reasonParameter, "The count of changed blocks is below zero.")
+		return nil, invalidBlocks(reasonParameter, "The count of changed blocks must not be negative.")
 	case in.Checksum != nil:
-		return nil, invalidBlocks(reasonParameter, "A checksum over all blocks is not supported: each block's own was verified. Leave it out.")
+		return nil, invalidBlocks(reasonParameter, "Aggregate checksums are not supported: each block is verified individually. Omit the checksum.")
 	}
 	if err := s.blocks.FinishBuilder(ctx, x.ID); err != nil {
 		return nil, s.engineError(ctx, c, x, err)
@@ -316,7 +317,7 @@ func (s *Service) GetSnapshotBlock(ctx context.Context, c *principal.Caller, in 
 	}
 	index := int64(*in.BlockIndex)
 	if aws.ToString(in.BlockToken) != blockToken(x.ID, index) {
-		return nil, invalidBlocks(reasonToken, "The block token is not the one of block %d of snapshot '%s'.", index, x.ID)
+		return nil, invalidBlocks(reasonToken, "The block token is not valid for block %d of snapshot '%s'.", index, x.ID)
 	}
 	if err := s.snapshots.AuthorizeRead(ctx, c, x); err != nil {
 		return nil, keyRefusal(err)
@@ -349,12 +350,12 @@ func pageOf(x fsm.Snapshot, what string, token *string, maxResults, start *int32
 	p := blockPage{from: int64(aws.ToInt32(start)), max: maxBlocks}
 	if maxResults != nil {
 		if *maxResults < minBlocks || *maxResults > maxBlocks {
-			return p, invalidBlocks(reasonParameter, "MaxResults %d is not valid: give %d to %d.", *maxResults, minBlocks, maxBlocks)
+			return p, invalidBlocks(reasonParameter, "MaxResults %d is not valid: specify a value from %d to %d.", *maxResults, minBlocks, maxBlocks)
 		}
 		p.max = int(*maxResults)
 	}
 	if p.from < 0 {
-		return p, invalidBlocks(reasonParameter, "The starting block index is below zero.")
+		return p, invalidBlocks(reasonParameter, "The starting block index must not be negative.")
 	}
 	if token == nil {
 		return p, nil
@@ -366,7 +367,7 @@ func pageOf(x fsm.Snapshot, what string, token *string, maxResults, start *int32
 			return p, nil
 		}
 	}
-	return p, invalidBlocks(reasonPage, "The page token is not one of this list.")
+	return p, invalidBlocks(reasonPage, "The page token is not valid for this request.")
 }
 
 func pageToken(what string, index int64) *string {

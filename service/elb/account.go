@@ -33,7 +33,7 @@ func (s *Service) DescribeAccountLimits(ctx context.Context, c *principal.Caller
 // DescribeSSLPolicies answers that there are none, because no listener speaks TLS.
 func (s *Service) DescribeSSLPolicies(_ context.Context, _ *principal.Caller, in *sdk.DescribeSSLPoliciesInput) (*sdk.DescribeSSLPoliciesOutput, error) {
 	if len(in.Names) > 0 {
-		return nil, bad("SSLPolicyNotFound", "SSL policy '%s' not found: no listener speaks TLS here", in.Names[0])
+		return nil, bad("SSLPolicyNotFound", "SSL policy '%s' not found: TLS listeners are not supported", in.Names[0])
 	}
 	return &sdk.DescribeSSLPoliciesOutput{SslPolicies: []types.SslPolicy{}}, nil
 }

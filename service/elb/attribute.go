@@ -107,9 +107,9 @@ func (a attribute) check(value string) error {
 	case a.words != nil:
 		return invalid("The value of the attribute '%s' must be one of '%s', not '%s'", a.key, strings.Join(a.words, ", "), value)
 	case a.usual == "":
-		return unsuitable("The attribute '%s' cannot have a value here: leave it out.", a.key)
+		return unsuitable("The attribute '%s' is not supported. Omit it.", a.key)
 	}
-	return unsuitable("The attribute '%s' is always '%s' here.", a.key, a.usual)
+	return unsuitable("The attribute '%s' is always '%s' in Hive.", a.key, a.usual)
 }
 
 // valueOf returns the value that one of the attributes has.

@@ -49,15 +49,17 @@ func refusal(err error) error {
 	case !errors.As(err, &refused):
 		return err
 	case errors.Is(err, fsm.ErrLimit) && refused.Name == fsm.LoadBalancers.Is.Quota:
-		return bad("TooManyLoadBalancers", "The maximum number of load balancers has been reached: %d. Ask the operator of this region for more.", refused.Limit)
+		return bad("TooManyLoadBalancers", "The maximum number of load balancers has been reached: %d. "+
+			"Contact your operator to request a quota increase.", refused.Limit)
 	case errors.Is(err, fsm.ErrLimit) && refused.Name == fsm.TargetGroups.Is.Quota:
-		return bad("TooManyTargetGroups", "The maximum number of target groups has been reached: %d. Ask the operator of this region for more.", refused.Limit)
+		return bad("TooManyTargetGroups", "The maximum number of target groups has been reached: %d. "+
+			"Contact your operator to request a quota increase.", refused.Limit)
 	case errors.Is(err, fsm.ErrConflict):
 		return protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable", "The resource is being changed by other requests. Try again.")
 	case errors.Is(err, fsm.ErrInvalid) && refused.Kind == fsm.KindCommand:
-		return invalid("The request changes more than one command can hold: name fewer resources at once.")
+		return invalid("The request is too large. Specify fewer resources.")
 	}
-	return fmt.Errorf("no words of Elastic Load Balancing for this refusal: %w", err)
+	return fmt.Errorf("no Elastic Load Balancing error code for: %w", err)
 }
 
 func bad(code, format string, args ...any) *protocol.Error {
@@ -79,7 +81,7 @@ func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account
 func (s *Service) newID() (string, error) {
 	var b [8]byte
 	if _, err := io.ReadFull(s.cfg.Rand, b[:]); err != nil {
-		return "", fmt.Errorf("draw an id: %w", err)
+		return "", fmt.Errorf("generate an ID: %w", err)
 	}
 	return hex.EncodeToString(b[:]), nil
 }

@@ -40,7 +40,7 @@ func checkAsked(x fsm.HealthCheck, in healthCheckAsked) (fsm.HealthCheck, error)
 	}
 	if x.Protocol == fsm.ProtocolTCP {
 		if in.path != nil || in.matcher != nil {
-			return x, unsuitable("A health check path and a matcher need the health check protocol HTTP or HTTPS")
+			return x, unsuitable("A health check path and a matcher require the health check protocol HTTP or HTTPS")
 		}
 		x.Path, x.Codes = "", ""
 	} else if old == fsm.ProtocolTCP {

@@ -86,7 +86,7 @@ func saveListeners(d *fsm.Draft, x *fsm.LoadBalancer) {
 // forward checks a listener's protocol, and sets the target group that its actions name.
 func (s *Service) forward(d *fsm.Draft, c *principal.Caller, x *fsm.LoadBalancer, l *fsm.Listener, actions []types.Action) error {
 	if !slices.Contains(protocols, l.Protocol) {
-		return bad("UnsupportedProtocol", "Listeners with the protocol '%s' are not available here: use 'TCP', 'UDP' or 'TCP_UDP'.", l.Protocol)
+		return bad("UnsupportedProtocol", "Listeners with the protocol '%s' are not supported: use 'TCP', 'UDP' or 'TCP_UDP'.", l.Protocol)
 	}
 	if actions != nil {
 		arn, err := s.forwardedTo(actions)
@@ -130,17 +130,17 @@ func (s *Service) forwardedTo(actions []types.Action) (string, error) {
 	arn := aws.ToString(a.TargetGroupArn)
 	if a.ForwardConfig != nil {
 		if f := a.ForwardConfig.TargetGroupStickinessConfig; f != nil && aws.ToBool(f.Enabled) {
-			return "", unsuitable("The stickiness of target groups is not available here: leave it out.")
+			return "", unsuitable("Target group stickiness is not supported. Omit it.")
 		}
 		if n := len(a.ForwardConfig.TargetGroups); n != 1 {
-			return "", unsuitable("A listener must forward to exactly one target group here, not to %d", n)
+			return "", unsuitable("A listener must forward to exactly one target group in Hive, not %d", n)
 		}
 		t := a.ForwardConfig.TargetGroups[0]
 		if arn != "" && arn != aws.ToString(t.TargetGroupArn) {
 			return "", invalid("The target group ARN and the forward configuration of an action must name the same target group")
 		}
 		if t.Weight != nil && *t.Weight != 1 {
-			return "", unsuitable("The weight of a listener's only target group is always 1 here: leave it out.")
+			return "", unsuitable("The weight of a listener's only target group must be 1. Omit it.")
 		}
 		arn = aws.ToString(t.TargetGroupArn)
 	}

@@ -29,7 +29,7 @@ var fourOnly = operation.Constants{
 // first one has made.
 func (s *Service) CreateLoadBalancer(ctx context.Context, c *principal.Caller, in *sdk.CreateLoadBalancerInput) (*sdk.CreateLoadBalancerOutput, error) {
 	if in.Type != types.LoadBalancerTypeEnumNetwork {
-		return nil, unsuitable("Load balancers of type '%s' are not available here: set the type to 'network'.", orApplication(in.Type))
+		return nil, unsuitable("Load balancers of type '%s' are not supported: set the type to 'network'.", orApplication(in.Type))
 	}
 	if err := s.supports(fourOnly, in, "Name", "Scheme", "SecurityGroups", "SubnetMappings", "Subnets", "Tags", "Type"); err != nil {
 		return nil, err

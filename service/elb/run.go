@@ -46,7 +46,7 @@ func (s *Service) removeStaleTargets(ctx context.Context, key string) {
 		return nil
 	})
 	if err != nil && ctx.Err() == nil {
-		s.cfg.Log.Warn("targets of a target group cannot be removed; it is tried again", "group", key, "error", err)
+		s.cfg.Log.Warn("cannot remove targets from a target group; will retry", "group", key, "error", err)
 	}
 }
 

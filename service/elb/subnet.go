@@ -31,7 +31,7 @@ func placesAsked(subnets []string, mappings []types.SubnetMapping) ([]place, err
 	}
 	for _, m := range mappings {
 		if aws.ToString(m.IPv6Address) != "" || aws.ToString(m.SourceNatIpv6Prefix) != "" {
-			return nil, unsuitable("Load balancers have IPv4 addresses alone here: leave IPv6Address and SourceNatIpv6Prefix out of the subnet mappings.")
+			return nil, unsuitable("Load balancers support only IPv4. Omit IPv6Address and SourceNatIpv6Prefix from the subnet mappings.")
 		}
 		out = append(out, place{fsm.SubnetID(aws.ToString(m.SubnetId)), aws.ToString(m.PrivateIPv4Address), aws.ToString(m.AllocationId)})
 	}
@@ -119,7 +119,7 @@ func inOwnWords(err error) error {
 	case refused.Code == "InsufficientFreeAddressesInSubnet":
 		return bad("InvalidSubnet", "Not enough IP space available: %s", refused.Message)
 	}
-	return unsuitable("The load balancer cannot have its network interfaces: %s", refused.Message)
+	return unsuitable("The network interfaces of the load balancer cannot be created: %s", refused.Message)
 }
 
 // interfacesOf returns the interfaces of a load balancer.
@@ -257,7 +257,7 @@ func (s *Service) SetSecurityGroups(ctx context.Context, c *principal.Caller, in
 // SetIpAddressType accepts what every load balancer has: IPv4 addresses.
 func (s *Service) SetIpAddressType(ctx context.Context, c *principal.Caller, in *sdk.SetIpAddressTypeInput) (*sdk.SetIpAddressTypeOutput, error) {
 	if in.IpAddressType != types.IpAddressTypeIpv4 {
-		return nil, unsuitable("The IP address type '%s' is not available here: load balancers have IPv4 addresses alone. Use 'ipv4'.", in.IpAddressType)
+		return nil, unsuitable("The IP address type '%s' is not supported: load balancers support only IPv4. Use 'ipv4'.", in.IpAddressType)
 	}
 	return &sdk.SetIpAddressTypeOutput{IpAddressType: in.IpAddressType}, s.read(ctx, func(d *fsm.Draft) error {
 		_, err := s.balancer(d, c, *in.LoadBalancerArn)

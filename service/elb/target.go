@@ -57,7 +57,7 @@ func fewEnough(v *fsm.View, changed *fsm.TargetGroup, asked []fsm.Target) error 
 	}
 	for _, t := range asked {
 		if times[t.ID] > maxRegistrations {
-			return bad("TooManyRegistrationsForTargetId", "The target '%s' can be registered %d times at most, in all target groups together", t.ID, maxRegistrations)
+			return bad("TooManyRegistrationsForTargetId", "The target '%s' can be registered at most %d times across all target groups", t.ID, maxRegistrations)
 		}
 	}
 	return nil
@@ -186,7 +186,7 @@ func reachable(v *fsm.View, g *fsm.TargetGroup, t *fsm.Target) error {
 	a, _ := netip.ParseAddr(t.ID) // targetsAsked has parsed it
 	switch zone := zoneOf(v, g, a); {
 	case zone == "":
-		return bad("InvalidTarget", "The IP address '%s' is in no subnet of the VPC '%s': targets outside the VPC are not available here", t.ID, g.VPC)
+		return bad("InvalidTarget", "The IP address '%s' is not in a subnet of the VPC '%s': targets outside the VPC are not supported", t.ID, g.VPC)
 	case t.Zone == anyZone:
 	case t.Zone != "" && t.Zone != zone:
 		return invalid("The IP address '%s' is in the Availability Zone '%s', not in '%s'", t.ID, zone, t.Zone)

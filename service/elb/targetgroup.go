@@ -60,13 +60,13 @@ func (s *Service) groupAsked(c *principal.Caller, in *sdk.CreateTargetGroupInput
 	switch in.TargetType {
 	case "", types.TargetTypeEnumInstance, types.TargetTypeEnumIp:
 	default:
-		return x, unsuitable("Targets of type '%s' are not available here: set the target type to 'instance' or 'ip'.", in.TargetType)
+		return x, unsuitable("Targets of type '%s' are not supported: set the target type to 'instance' or 'ip'.", in.TargetType)
 	}
 	switch {
 	case in.Protocol == "":
 		return x, invalid("A protocol must be specified")
 	case !slices.Contains(protocols, string(in.Protocol)):
-		return x, unsuitable("Target groups with the protocol '%s' are not available here: use 'TCP', 'UDP' or 'TCP_UDP'.", in.Protocol)
+		return x, unsuitable("Target groups with the protocol '%s' are not supported: use 'TCP', 'UDP' or 'TCP_UDP'.", in.Protocol)
 	case in.Port == nil:
 		return x, invalid("A port must be specified")
 	case aws.ToString(in.VpcId) == "":

@@ -152,7 +152,7 @@ func (c *cohort) confirm(ctx context.Context, sent cursors) (again cursors, err 
 			p.behind, p.vain = false, 0
 			delete(waiting, id)
 			again = lower(again, p.has)
-			c.s.cfg.Log.Info("a NATS server can be reached: it is sent what it missed", "node", id)
+			c.s.cfg.Log.Info("NATS server is reachable; sending missed events", "node", id)
 		case seq == c.seq:
 			if !c.s.turnstile.passed(id) { // otherwise it may have received the question but not the messages before it
 				p.has = has
@@ -166,7 +166,7 @@ func (c *cohort) confirm(ctx context.Context, sent cursors) (again cursors, err 
 		if came[id] {
 			p.vain++
 		}
-		c.s.cfg.Log.Warn("a NATS server does not answer; it is sent what it misses when it does", "node", id)
+		c.s.cfg.Log.Warn("NATS server is not responding; missed events will be sent when it recovers", "node", id)
 	}
 	return again, err
 }
@@ -248,7 +248,7 @@ func lower(a, b cursors) cursors {
 func (b *Bridge) keepAnswering(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := b.answer(ctx); err != nil && ctx.Err() == nil {
-			b.cfg.Log.Debug("NATS: answers to the publisher", "err", err)
+			b.cfg.Log.Debug("NATS: cannot subscribe to publisher requests", "err", err)
 		}
 		b.pause(ctx)
 	}
@@ -262,7 +262,7 @@ func (b *Bridge) answer(ctx context.Context) error {
 	defer conn.Close()
 	_, err = conn.Subscribe(syncSubject, func(m *nats.Msg) {
 		if err := m.Respond(fmt.Appendf(nil, "%s %s", b.cfg.Node, m.Data)); err != nil {
-			b.cfg.Log.Debug("NATS: answer to the publisher", "err", err)
+			b.cfg.Log.Debug("NATS: cannot reply to the publisher", "err", err)
 		}
 	})
 	if err != nil {

@@ -28,10 +28,10 @@ type CredentialsRequest struct {
 
 // These are the errors of Credentials.
 var (
-	ErrNoAccount = errors.New("there is no such account")
-	ErrSuspended = errors.New("the account is suspended: it gets no events until it is resumed")
-	ErrExternal  = errors.New("events go to a NATS server that is not Hive's: whoever runs it says who may read them there")
-	ErrNoServer  = errors.New("no node of the cluster has the capability nats")
+	ErrNoAccount = errors.New("no such account")
+	ErrSuspended = errors.New("the account is suspended: it receives no events until it is resumed")
+	ErrExternal  = errors.New("events are published to an external NATS server: ask its administrator for access")
+	ErrNoServer  = errors.New("no node in the cluster has the nats capability")
 	ErrRotate    = errors.New("credentials for the cluster's own events cannot be rotated")
 )
 

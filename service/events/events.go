@@ -105,7 +105,7 @@ func New(cfg Config) (*Bridge, error) {
 		return nil, errors.New("events: the first group must be control")
 	}
 	if len(cfg.Secret) < minSecret {
-		return nil, fmt.Errorf("events: a secret of %d bytes, less than %d", len(cfg.Secret), minSecret)
+		return nil, fmt.Errorf("events: the secret is %d bytes (minimum %d)", len(cfg.Secret), minSecret)
 	}
 	cfg.Timing.fill()
 	b := &Bridge{cfg: cfg, keys: keys{realm: cfg.Realm, secret: cfg.Secret, view: cfg.Groups[0].View}}
@@ -185,7 +185,7 @@ func (b *Bridge) keepServer(ctx context.Context) {
 		err := b.server.Run(ctx)
 		if err != nil && (err.Error() != said || b.cfg.Clock().Sub(began) > time.Minute) {
 			said = err.Error()
-			b.cfg.Log.Warn("NATS is down on this node; it is started again", "err", err)
+			b.cfg.Log.Warn("NATS is down on this node; restarting it", "err", err)
 		}
 		b.pause(ctx)
 	}
@@ -250,13 +250,13 @@ func (b *Bridge) takeTurns(ctx context.Context) {
 // begin starts to publish. The returned function stops that and waits for its end.
 func (b *Bridge) begin(ctx context.Context) func() {
 	work, ctx := supervise.Scope(ctx)
-	b.cfg.Log.Info("this node publishes the events")
+	b.cfg.Log.Info("this node is now the event publisher")
 	b.publishing.Store(true)
 	work.Go(func() { supervise.Loop(ctx, "events", b.publish) })
 	return func() {
 		work.Stop()
 		b.publishing.Store(false)
-		b.cfg.Log.Info("this node does not publish the events any more")
+		b.cfg.Log.Info("this node is no longer the event publisher")
 	}
 }
 
@@ -299,7 +299,7 @@ func (b *Bridge) checkRoutes(missed int) int {
 			if missed++; missed < routeLooks {
 				return missed
 			}
-			b.cfg.Log.Info("NATS server of this node begins again to reach another", "node", n.ID, "addr", n.Route)
+			b.cfg.Log.Info("restarting the local NATS server to connect to a peer", "node", n.ID, "addr", n.Route)
 			b.server.Restart()
 			return 0
 		}

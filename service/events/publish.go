@@ -25,13 +25,13 @@ func (b *Bridge) publish(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := b.session(ctx, func() {
 			if down {
-				b.cfg.Log.Info("NATS is back: what was missed is sent")
+				b.cfg.Log.Info("NATS is available again; sending missed events")
 			}
 			down = false
 		})
 		if err != nil && ctx.Err() == nil && !down {
 			down = true
-			b.cfg.Log.Warn("events are not sent; they are kept and sent later", "err", err)
+			b.cfg.Log.Warn("cannot publish events; will retry", "err", err)
 		}
 		b.pause(ctx)
 	}
@@ -48,7 +48,7 @@ type session struct {
 	ledger *ledger
 }
 
-var errClosed = errors.New("the connection to NATS has ended")
+var errClosed = errors.New("the connection to NATS was closed")
 
 // session publishes over one connection until it breaks or ctx ends. It starts from the cursors in the cluster's state.
 func (b *Bridge) session(ctx context.Context, began func()) error {
@@ -187,7 +187,7 @@ func (s *session) page(ctx context.Context, g Group) (int, error) {
 		return 0, err
 	}
 	if at > 0 && p.oldest > at {
-		s.cfg.Log.Warn("events may be lost: they are older than what is kept", "group", g.ID, "sent", at, "oldest", p.oldest)
+		s.cfg.Log.Warn("events may have been lost: they are no longer retained", "group", g.ID, "sent", at, "oldest", p.oldest)
 	}
 	for _, n := range p.notices {
 		// An event that panics is dropped, because a retry would block all later ones.
@@ -227,7 +227,7 @@ func (s *session) send(ctx context.Context, e Event) error {
 	}
 	err = s.deliver(ctx, e, body)
 	if errors.Is(err, jetstream.ErrStreamMessageExceedsMaximum) {
-		s.cfg.Log.Warn("an event is left out: its stream takes no message of its length", "subject", e.Subject(), "bytes", len(body))
+		s.cfg.Log.Warn("event skipped: it exceeds the stream's maximum message size", "subject", e.Subject(), "bytes", len(body))
 		return nil // it would be refused every time and block all later events
 	}
 	return err

@@ -85,5 +85,5 @@ func (s *streams) listens(ctx context.Context, subject string) (bool, error) {
 		s.bars = true
 		return false, nil
 	}
-	return false, fmt.Errorf("does a stream listen to %s: %w", subject, err)
+	return false, fmt.Errorf("look up the stream for %s: %w", subject, err)
 }

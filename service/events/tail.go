@@ -30,7 +30,7 @@ type Tail struct {
 }
 
 // ErrNoGroup means that the cluster has no such Raft group.
-var ErrNoGroup = errors.New("the cluster has no such group")
+var ErrNoGroup = errors.New("the cluster has no such Raft group")
 
 // Follow passes the selected events of this node's state to yield, each as one line of JSON, until ctx ends or yield
 // fails. Events of one Raft group are in the order of its log, and events of different groups are ordered by time as
@@ -182,7 +182,7 @@ func tailOf(r *http.Request) (Tail, error) {
 	if text := q.Get("from"); text != "" {
 		want.Now = false
 		if want.From, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return want, fmt.Errorf("from=%q: give an index", text)
+			return want, fmt.Errorf("from=%q: expected an index", text)
 		}
 	}
 	if text := q.Get("filter"); text != "" {

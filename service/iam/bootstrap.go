@@ -94,7 +94,7 @@ func drawAccountID(random io.Reader) (fsm.AccountID, error) {
 	var raw [8]byte
 	for {
 		if _, err := io.ReadFull(random, raw[:]); err != nil {
-			return "", fmt.Errorf("draw an account id: %w", err)
+			return "", fmt.Errorf("generate an account ID: %w", err)
 		}
 		if n := binary.BigEndian.Uint64(raw[:]) >> 1; n <= even {
 			return fsm.AccountID(fmt.Sprint(lowest + n%count)), nil

@@ -92,10 +92,10 @@ func pack(plain []byte) ([]byte, error) {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
 	if _, err := w.Write(plain); err != nil {
-		return nil, fmt.Errorf("pack a report: %w", err)
+		return nil, fmt.Errorf("compress a report: %w", err)
 	}
 	if err := w.Close(); err != nil {
-		return nil, fmt.Errorf("pack a report: %w", err)
+		return nil, fmt.Errorf("compress a report: %w", err)
 	}
 	return out.Bytes(), nil
 }
@@ -103,11 +103,11 @@ func pack(plain []byte) ([]byte, error) {
 func unpack(packed []byte) ([]byte, error) {
 	r, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
-		return nil, fmt.Errorf("unpack a report: %w", err)
+		return nil, fmt.Errorf("decompress a report: %w", err)
 	}
 	plain, err := io.ReadAll(r)
 	if err != nil {
-		return nil, fmt.Errorf("unpack a report: %w", err)
+		return nil, fmt.Errorf("decompress a report: %w", err)
 	}
 	return plain, nil
 }

@@ -80,5 +80,5 @@ func refusal(err error, userName string) error {
 			return protocol.Errorf(row.status, row.code, "%s", strings.ReplaceAll(row.message, "NAME", name))
 		}
 	}
-	return fmt.Errorf("IAM has no words for this refusal: %w", err)
+	return fmt.Errorf("no IAM error code for: %w", err)
 }

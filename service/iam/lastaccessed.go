@@ -69,7 +69,7 @@ func (s *Service) GenerateServiceLastAccessedDetails(ctx context.Context, c *pri
 		slices.SortFunc(report.Services, func(a, b accessedService) int { return cmp.Compare(a.Namespace, b.Namespace) })
 		plain, err := json.Marshal(report)
 		if err != nil {
-			return nil, fmt.Errorf("write a report of access: %w", err)
+			return nil, fmt.Errorf("write an access report: %w", err)
 		}
 		packed, err := pack(plain)
 		return &fsm.PutJob{Job: fsm.Job{
@@ -168,7 +168,7 @@ func (s *Service) accessJob(ctx context.Context, c *principal.Caller, value *str
 		return job, report, err
 	}
 	if err := json.Unmarshal(plain, &report); err != nil {
-		return job, report, fmt.Errorf("read a report of access: %w", err)
+		return job, report, fmt.Errorf("read an access report: %w", err)
 	}
 	return job, report, nil
 }

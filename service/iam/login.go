@@ -41,7 +41,7 @@ func passwordDigest(password string) []byte {
 func (s *Service) isPassword(password string, sealed []byte, sealContext string) (bool, error) {
 	hash, err := s.cfg.Sealer.Open(sealed, sealContext)
 	if err != nil {
-		return false, fmt.Errorf("open a password's hash: %w", err)
+		return false, fmt.Errorf("decrypt a password hash: %w", err)
 	}
 	err = bcrypt.CompareHashAndPassword(hash, passwordDigest(password))
 	if errors.Is(err, bcrypt.ErrMismatchedHashAndPassword) {

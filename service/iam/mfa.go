@@ -73,7 +73,7 @@ func (s *Service) newSeed() (string, error) {
 	_, err := io.ReadFull(s.cfg.Rand, raw)
 	s.mu.Unlock()
 	if err != nil {
-		return "", fmt.Errorf("draw an MFA seed: %w", err)
+		return "", fmt.Errorf("generate an MFA seed: %w", err)
 	}
 	return base32.StdEncoding.EncodeToString(raw), nil
 }
@@ -97,11 +97,11 @@ func (s *Service) qrCode(ctx context.Context, c *principal.Caller, name, seed st
 	}
 	image, err := key.Image(qrPixels, qrPixels)
 	if err != nil {
-		return nil, fmt.Errorf("draw a QR code: %w", err)
+		return nil, fmt.Errorf("generate a QR code: %w", err)
 	}
 	var out bytes.Buffer
 	if err := png.Encode(&out, image); err != nil {
-		return nil, fmt.Errorf("draw a QR code: %w", err)
+		return nil, fmt.Errorf("generate a QR code: %w", err)
 	}
 	return out.Bytes(), nil
 }

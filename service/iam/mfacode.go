@@ -128,7 +128,7 @@ func (t *codeTries) right(serial string) {
 func (s *Service) seed(d fsm.MFADevice) (string, error) {
 	seed, err := s.cfg.Sealer.Open(d.Seed, d.SealContext())
 	if err != nil {
-		return "", fmt.Errorf("open the seed of %s: %w", d.Serial(), err)
+		return "", fmt.Errorf("decrypt the seed of %s: %w", d.Serial(), err)
 	}
 	return string(seed), nil
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrBadKeys means that a set of keys cannot verify tokens or must not be recorded.
-var ErrBadKeys = errors.New("cannot be a provider's keys")
+var ErrBadKeys = errors.New("invalid provider keys")
 
 // minRSABits is the length of the shortest accepted RSA key (RFC 7518, 3.3).
 const minRSABits = 2048
@@ -42,7 +42,7 @@ func (s *Service) RecordProviderKeys(ctx context.Context, account fsm.AccountID,
 	if err != nil {
 		return 0, err
 	}
-	s.cfg.Log.InfoContext(ctx, "keys of an OIDC provider recorded", "account", account, "provider", url, "keys", len(keys))
+	s.cfg.Log.InfoContext(ctx, "OIDC provider keys recorded", "account", account, "provider", url, "keys", len(keys))
 	return len(keys), nil
 }
 
@@ -68,13 +68,13 @@ func signingKeys(jwks []byte) ([]jose.JSONWebKey, error) {
 			return nil, fmt.Errorf("key %d %q: %w: %w", i+1, key.KeyID, err, ErrBadKeys)
 		}
 		if seen[key.KeyID] {
-			return nil, fmt.Errorf("key %d: id %q stands twice: %w", i+1, key.KeyID, ErrBadKeys)
+			return nil, fmt.Errorf("key %d: duplicate ID %q: %w", i+1, key.KeyID, ErrBadKeys)
 		}
 		seen[key.KeyID] = true
 		out = append(out, jose.JSONWebKey{Key: key.Key, KeyID: key.KeyID, Algorithm: key.Algorithm, Use: key.Use})
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("no key for signatures: %w", ErrBadKeys)
+		return nil, fmt.Errorf("no signing key: %w", ErrBadKeys)
 	}
 	return out, nil
 }
@@ -82,13 +82,13 @@ func signingKeys(jwks []byte) ([]jose.JSONWebKey, error) {
 // checkSigningKey accepts the keys that AWS accepts: those for RS256, RS384, RS512, ES256, ES384 and ES512.
 func checkSigningKey(key jose.JSONWebKey) error {
 	if !key.Valid() || !key.IsPublic() {
-		return errors.New("not a public key: a provider publishes public keys only")
+		return errors.New("not a public key: specify only the provider's public keys")
 	}
 	family := ""
 	switch k := key.Key.(type) {
 	case *rsa.PublicKey:
 		if family = "RS"; k.N.BitLen() < minRSABits {
-			return fmt.Errorf("RSA key of %d bits, %d are needed", k.N.BitLen(), minRSABits)
+			return fmt.Errorf("the RSA key has %d bits (minimum %d)", k.N.BitLen(), minRSABits)
 		}
 	case *ecdsa.PublicKey:
 		family = "ES"
@@ -98,7 +98,7 @@ func checkSigningKey(key jose.JSONWebKey) error {
 	switch {
 	case key.Algorithm == "":
 	case len(key.Algorithm) != 5 || !strings.HasPrefix(key.Algorithm, family), !strings.Contains("256 384 512", key.Algorithm[2:]):
-		return fmt.Errorf("algorithm %q does not belong to it", key.Algorithm)
+		return fmt.Errorf("algorithm %q does not match the key", key.Algorithm)
 	}
 	return nil
 }

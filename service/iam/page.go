@@ -27,7 +27,7 @@ func newPage(marker *string, items *int32) (operation.Page, error) {
 	if marker != nil {
 		var ok bool
 		if p.After, ok = operation.After(*marker); !ok {
-			return p, param.Invalid("Invalid Marker: use the Marker of the answer before, as it is.")
+			return p, param.Invalid("Invalid Marker: use the Marker from the previous response, unmodified.")
 		}
 	}
 	return p, nil

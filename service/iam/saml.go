@@ -78,7 +78,7 @@ func (s *Service) addSAMLKey(p *fsm.SAMLProvider, key *string) error {
 // checkEncryption returns an error if a provider requires encryption and has no key for it.
 func checkEncryption(p fsm.SAMLProvider) error {
 	if p.Encryption == string(types.AssertionEncryptionModeTypeRequired) && len(p.Keys) == 0 {
-		return param.InvalidInput("A private key is needed where encrypted assertions are required.")
+		return param.InvalidInput("A private key must be provided when encrypted assertions are required.")
 	}
 	return nil
 }

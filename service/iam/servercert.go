@@ -95,7 +95,7 @@ func newServerCert(in *awsiam.UploadServerCertificateInput, now time.Time) (c fs
 		return c, "", protocol.Errorf(http.StatusBadRequest, "KeyPairMismatch", "The private key does not match the certificate.")
 	}
 	if now.Add(certGrace).Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return c, "", malformedCertificate("The certificate is not valid at present: it must be uploaded within its validity period.")
+		return c, "", malformedCertificate("The certificate is not currently valid: it must be uploaded within its validity period.")
 	}
 	if in.CertificateChain != nil {
 		if c.Chain, err = param.Required(in.CertificateChain, "certificateChain", maxCertChain); err != nil {

@@ -174,7 +174,7 @@ func (s *Service) ListServiceSpecificCredentials(ctx context.Context, c *princip
 func whose(v *fsm.View, c *principal.Caller, in *awsiam.ListServiceSpecificCredentialsInput) (users []fsm.User, err error) {
 	if aws.ToBool(in.AllUsers) {
 		if in.UserName != nil {
-			return nil, param.InvalidInput("UserName and AllUsers cannot be given together.")
+			return nil, param.InvalidInput("UserName and AllUsers cannot be specified together.")
 		}
 		fsm.UsersFrom(v, fsm.AccountID(c.Account), "", func(u fsm.User) bool {
 			users = append(users, u)

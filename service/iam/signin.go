@@ -14,13 +14,13 @@ import (
 // Reasons why a user cannot sign in at the web console.
 var (
 	// ErrSignIn does not tell which of account, user name and password is wrong.
-	ErrSignIn = errors.New("the account, the user name or the password is wrong")
+	ErrSignIn = errors.New("incorrect account, user name or password")
 	// ErrTooManyTries means that the user has to wait until the next half minute.
-	ErrTooManyTries = errors.New("too many wrong passwords: try again in half a minute")
+	ErrTooManyTries = errors.New("too many failed sign-in attempts: try again in 30 seconds")
 	// ErrMFAMissing means that the password is right, and that the user has an MFA device whose code is needed too.
-	ErrMFAMissing = errors.New("the code of the MFA device is missing")
+	ErrMFAMissing = errors.New("an MFA code is required")
 	// ErrNewPassword means that the password is right but has to be replaced.
-	ErrNewPassword = errors.New("the password has to be replaced")
+	ErrNewPassword = errors.New("the password must be changed")
 )
 
 // SignIn is a user's request to sign in.
@@ -138,6 +138,6 @@ func (s *Service) renewPassword(ctx context.Context, user fsm.User, p fsm.LoginP
 	if err := s.cfg.Group.Propose(ctx, &fsm.PutLoginProfile{Profile: p}); err != nil {
 		return refusal(err, user.Name)
 	}
-	s.cfg.Log.InfoContext(ctx, "a password was replaced at sign-in", "account", user.Account, "user", user.Name)
+	s.cfg.Log.InfoContext(ctx, "password changed at sign-in", "account", user.Account, "user", user.Name)
 	return nil
 }

@@ -147,7 +147,7 @@ func (h source) caller() *principal.Caller {
 // include those of its groups. Errors: NoSuchEntity, InvalidInput, ValidationError.
 func (s *Service) SimulatePrincipalPolicy(ctx context.Context, c *principal.Caller, in *awsiam.SimulatePrincipalPolicyInput) (*awsiam.SimulatePrincipalPolicyOutput, error) {
 	if len(in.PolicyExclusionList) > 0 {
-		return nil, param.InvalidInput("The parameter PolicyExclusionList is not supported: leave it out.")
+		return nil, param.InvalidInput("The parameter PolicyExclusionList is not supported. Omit it.")
 	}
 	out := &awsiam.SimulatePrincipalPolicyOutput{}
 	err := s.read(ctx, func(v *fsm.View) error {
@@ -189,7 +189,7 @@ func (s *Service) SimulatePrincipalPolicy(ctx context.Context, c *principal.Call
 // SimulateCustomPolicy evaluates actions with the policies of the request. Errors: InvalidInput, ValidationError.
 func (s *Service) SimulateCustomPolicy(ctx context.Context, c *principal.Caller, in *awsiam.SimulateCustomPolicyInput) (*awsiam.SimulateCustomPolicyOutput, error) {
 	if len(in.OrderedOrganizationPolicyInputList) > 0 {
-		return nil, param.InvalidInput("The parameter OrderedOrganizationPolicyInputList is not supported: leave it out.")
+		return nil, param.InvalidInput("The parameter OrderedOrganizationPolicyInputList is not supported. Omit it.")
 	}
 	if in.PolicyInputList == nil {
 		return nil, param.Broken("policyInputList", "Member must not be null")
@@ -254,7 +254,7 @@ func (sim *simulation) more(v *fsm.View, c *principal.Caller, in simulated) erro
 	}
 	for _, e := range in.entries {
 		if text(e.ContextKeyName) == "" || e.ContextKeyType != "" && !slices.Contains(e.ContextKeyType.Values(), e.ContextKeyType) {
-			return param.InvalidInput("Invalid context entry: a name and a known type are needed.")
+			return param.InvalidInput("Invalid context entry: a name and a valid type are required.")
 		}
 		sim.context[strings.ToLower(*e.ContextKeyName)] = e.ContextKeyValues
 	}
@@ -319,7 +319,7 @@ func (s *Service) simulate(sim *simulation, after *string, items *int32) ([]type
 	if p.After != "" {
 		last, err := strconv.Atoi(p.After)
 		if err != nil || last < 0 {
-			return nil, nil, param.Invalid("Invalid Marker: use the Marker of the answer before, as it is.")
+			return nil, nil, param.Invalid("Invalid Marker: use the Marker from the previous response, unmodified.")
 		}
 		i = min(last, all) + 1
 	}

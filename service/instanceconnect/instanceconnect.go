@@ -52,7 +52,7 @@ func connectRefusal(err error) error {
 	case errors.Is(err, fsm.ErrConflict):
 		return protocol.Errorf(http.StatusTooManyRequests, "ThrottlingException", "Other requests are changing the instance or its keys. Try again.")
 	}
-	return fmt.Errorf("no words of EC2 Instance Connect for this refusal: %w", err)
+	return fmt.Errorf("no EC2 Instance Connect error code for: %w", err)
 }
 
 func invalidArgs(format string, args ...any) *protocol.Error {
@@ -63,11 +63,12 @@ func invalidArgs(format string, args ...any) *protocol.Error {
 func pushedLine(material string) (string, error) {
 	key, err := sshkey.Parse([]byte(material))
 	if err != nil || key.Type() != ssh.KeyAlgoRSA && key.Type() != ssh.KeyAlgoED25519 {
-		return "", invalidArgs("The SSHPublicKey is not valid: give a public RSA or ED25519 key in the format of OpenSSH or SSH2.")
+		return "", invalidArgs("The SSHPublicKey is not valid: specify a public RSA or ED25519 key in OpenSSH or SSH2 format.")
 	}
 	if wrapped, ok := key.(ssh.CryptoPublicKey); ok {
 		if public, ok := wrapped.CryptoPublicKey().(*rsa.PublicKey); ok && public.N.BitLen() < minPushedRSA {
-			return "", invalidArgs("The SSHPublicKey is too short: an RSA key needs %d bits or more.", minPushedRSA)
+			return "", invalidArgs("The SSHPublicKey is too short: an RSA key must have at least %d bits.",
+				minPushedRSA)
 		}
 	}
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key))), nil
@@ -88,11 +89,12 @@ func (x *Service) SendSSHPublicKey(ctx context.Context, c *principal.Caller, in 
 		case !ok || i.Account != fsm.AccountID(c.Account):
 			return nil, protocol.Errorf(http.StatusNotFound, "EC2InstanceNotFoundException", "The instance %s does not exist.", id)
 		case in.AvailabilityZone != nil && *in.AvailabilityZone != i.Zone:
-			return nil, invalidArgs("The instance %s is in the Availability Zone %s. Give that one, or none.", id, i.Zone)
+			return nil, invalidArgs("The instance %s is in the Availability Zone %s. Specify that zone or omit the parameter.", id, i.Zone)
 		case i.State != fsm.InstanceRunning:
 			return nil, protocol.Errorf(http.StatusBadRequest, "EC2InstanceStateInvalidException", "The instance %s is %s. It must be running.", id, i.State)
 		case len(keys) >= maxPushedKeys:
-			return nil, protocol.Errorf(http.StatusTooManyRequests, "ThrottlingException", "The instance %s has got %d keys within a minute. Try again later.", id, maxPushedKeys)
+			return nil, protocol.Errorf(http.StatusTooManyRequests, "ThrottlingException",
+				"The instance %s has received %d keys within a minute. Try again later.", id, maxPushedKeys)
 		}
 		key.Until = now + pushedKeyLife.Milliseconds()
 		fsm.PushedKeys.Save(d, id, fsm.InstanceKeys{Keys: append(keys, key)})

@@ -70,11 +70,11 @@ func symmetric(algorithm types.EncryptionAlgorithmSpec) error {
 	if algorithm == "" || algorithm == types.EncryptionAlgorithmSpecSymmetricDefault {
 		return nil
 	}
-	return bad("InvalidKeyUsageException", "The algorithm %s is for asymmetric keys, which are not supported: leave it out.", algorithm)
+	return bad("InvalidKeyUsageException", "The algorithm %s is for asymmetric keys, which are not supported. Omit it.", algorithm)
 }
 
 func errCiphertext() *protocol.Error {
-	return bad("InvalidCiphertextException", "The ciphertext was not made by KMS, was altered, or has another encryption context.")
+	return bad("InvalidCiphertextException", "The ciphertext was not created by KMS, was modified, or has a different encryption context.")
 }
 
 // open decrypts a ciphertext. id may name the key that must have made it.
@@ -191,7 +191,7 @@ func (s *Service) GenerateDataKeyWithoutPlaintext(ctx context.Context, c *princi
 func (s *Service) draw(size int) ([]byte, error) {
 	out := make([]byte, size)
 	if _, err := io.ReadFull(s.cfg.Rand, out); err != nil {
-		return nil, fmt.Errorf("draw a data key: %w", err)
+		return nil, fmt.Errorf("generate a data key: %w", err)
 	}
 	return out, nil
 }

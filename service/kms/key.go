@@ -84,11 +84,11 @@ func checkNewKey(in *sdk.CreateKeyInput) error {
 	}
 	switch {
 	case in.KeySpec != "" && in.KeySpec != types.KeySpecSymmetricDefault, in.CustomerMasterKeySpec != "" && in.CustomerMasterKeySpec != types.CustomerMasterKeySpecSymmetricDefault:
-		return bad("UnsupportedOperationException", "The key spec %s is not supported: leave it out for a symmetric key.", string(in.KeySpec)+string(in.CustomerMasterKeySpec))
+		return bad("UnsupportedOperationException", "The key spec %s is not supported. Omit it for a symmetric key.", string(in.KeySpec)+string(in.CustomerMasterKeySpec))
 	case in.KeyUsage != "" && in.KeyUsage != types.KeyUsageTypeEncryptDecrypt:
-		return bad("UnsupportedOperationException", "The key usage %s is not supported: leave it out for a symmetric key.", in.KeyUsage)
+		return bad("UnsupportedOperationException", "The key usage %s is not supported. Omit it for a symmetric key.", in.KeyUsage)
 	case in.Origin != "" && in.Origin != types.OriginTypeAwsKms:
-		return bad("UnsupportedOperationException", "The origin %s is not supported: leave it out, and the key store draws the key.", in.Origin)
+		return bad("UnsupportedOperationException", "The origin %s is not supported. Omit it to have KMS generate the key material.", in.Origin)
 	}
 	return nil
 }
@@ -189,7 +189,7 @@ func (s *Service) ScheduleKeyDeletion(ctx context.Context, c *principal.Caller, 
 	if err != nil {
 		return nil, err
 	}
-	s.cfg.Log.InfoContext(ctx, "deletion of a key scheduled", "key", x.ID, "account", c.Account, "by", c.ARN, "days", days)
+	s.cfg.Log.InfoContext(ctx, "key deletion scheduled", "key", x.ID, "account", c.Account, "by", c.ARN, "days", days)
 	return &sdk.ScheduleKeyDeletionOutput{KeyId: s.keyARN(&x), DeletionDate: moment(x.Deletion), KeyState: types.KeyStatePendingDeletion, PendingWindowInDays: &days}, nil
 }
 

@@ -48,11 +48,12 @@ func refusal(err error) error {
 	case !errors.As(err, &refused):
 		return err
 	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return bad("LimitExceededException", "You have exceeded the number of keys for this account: %d. Ask the operator of this region for more.", refused.Limit)
+		return bad("LimitExceededException", "You have exceeded the number of keys for this account: %d. "+
+			"Contact your operator to request a quota increase.", refused.Limit)
 	case errors.Is(err, fsm.ErrConflict):
 		return bad("ConflictException", "The request failed because another operation changed the key at the same time. Please try again.")
 	}
-	return fmt.Errorf("no words of KMS for this refusal: %w", err)
+	return fmt.Errorf("no KMS error code for: %w", err)
 }
 
 func bad(code, format string, args ...any) *protocol.Error {
@@ -117,7 +118,7 @@ func (s *Service) find(v *fsm.View, c *principal.Caller, id *string) (fsm.Custom
 		return x, nil
 	}
 	if _, ok := serviceKey(v, account(c), text); ok {
-		return fsm.CustomerKey{}, bad("UnsupportedOperationException", "Only services use the key %s. Create a key of your own.", text)
+		return fsm.CustomerKey{}, bad("UnsupportedOperationException", "The key %s can be used only by services. Create a customer managed key.", text)
 	}
 	return fsm.CustomerKey{}, s.notFound(c, text)
 }

@@ -47,7 +47,7 @@ func (s *Service) checkPolicy(v *fsm.View, c *principal.Caller, x *fsm.CustomerK
 	}
 	x.Trusted, err = s.cfg.ReadPolicy(v, x.Policy)
 	if malformed := (*policy.MalformedError)(nil); errors.As(err, &malformed) {
-		return bad("MalformedPolicyDocumentException", "The policy cannot be read: %s", strings.TrimSpace(malformed.Message+" "+malformed.Detail))
+		return bad("MalformedPolicyDocumentException", "The policy cannot be parsed: %s", strings.TrimSpace(malformed.Message+" "+malformed.Detail))
 	}
 	if err != nil || bypass {
 		return err
@@ -73,7 +73,7 @@ func (s *Service) PutKeyPolicy(ctx context.Context, c *principal.Caller, in *sdk
 
 func checkPolicyName(name *string) error {
 	if n := aws.ToString(name); n != "" && n != policyName {
-		return bad("NotFoundException", "No such policy exists: the policy of a key is called %s.", policyName)
+		return bad("NotFoundException", "No such policy exists: the only valid policy name is %s.", policyName)
 	}
 	return nil
 }

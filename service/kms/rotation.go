@@ -79,7 +79,7 @@ func (s *Service) RotateKeyOnDemand(ctx context.Context, c *principal.Caller, in
 			return false, err
 		}
 		if len(x.OnDemand) >= maxOnDemand {
-			return false, bad("LimitExceededException", "A key can be rotated on demand %d times.", maxOnDemand)
+			return false, bad("LimitExceededException", "A key can be rotated on demand at most %d times.", maxOnDemand)
 		}
 		if err := s.cfg.Keys.Renew(x); err != nil {
 			return false, err

@@ -34,11 +34,11 @@ func refusal(err error) error {
 	case !errors.As(err, &refused):
 		return err
 	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return exceeded("The account has the maximum number of retention rules: %d. Ask the operator of this region for more.", refused.Limit)
+		return exceeded("The account has reached the maximum number of retention rules: %d. Contact your operator to request a quota increase.", refused.Limit)
 	case errors.Is(err, fsm.ErrConflict):
 		return protocol.Errorf(http.StatusInternalServerError, "InternalServerException", "The rules are being changed by other requests. Try again.")
 	}
-	return fmt.Errorf("no words of Recycle Bin for this refusal: %w", err)
+	return fmt.Errorf("no Recycle Bin error code for: %w", err)
 }
 
 func invalid(format string, args ...any) *protocol.Error {

@@ -46,7 +46,7 @@ func (s *Service) newID() (fsm.RetentionRuleID, error) {
 	least := new(big.Int).Exp(big.NewInt(base), big.NewInt(digits-1), nil)
 	n, err := rand.Int(s.cfg.Rand, new(big.Int).Mul(least, big.NewInt(base-1)))
 	if err != nil {
-		return "", fmt.Errorf("draw the id of a rule: %w", err)
+		return "", fmt.Errorf("generate a rule ID: %w", err)
 	}
 	return fsm.RetentionRuleID(fsm.RetentionRulePrefix + n.Add(n, least).Text(base)), nil
 }
@@ -74,7 +74,8 @@ func check(d *fsm.Draft, x *fsm.RetentionRule) error {
 	case x.Days > k.maxDays:
 		return invalid("The retention period of a rule for %s must be from 1 to %d days.", k.name, k.maxDays)
 	case len(x.Match) > 0 && len(x.Exclude) > 0:
-		return invalid("Only a Region-level rule can have ExcludeResourceTags: leave them out, or the ResourceTags.")
+		return invalid("Only a Region-level rule can have ExcludeResourceTags. " +
+			"Omit either ExcludeResourceTags or ResourceTags.")
 	}
 	if len(x.Match) == 0 {
 		return nil
@@ -84,7 +85,8 @@ func check(d *fsm.Draft, x *fsm.RetentionRule) error {
 		for i, m := range x.Match {
 			if id != x.ID && o.Type == x.Type && names(o.Match, m) {
 				if others[i]++; others[i] == maxRulesOfTag {
-					return exceeded("The tag %s with this value is in %d retention rules already, which is the maximum. Change one of them.", m.Key, maxRulesOfTag)
+					return exceeded("The tag %s with this value is already used in %d retention rules, "+
+						"which is the maximum. Change one of them.", m.Key, maxRulesOfTag)
 				}
 			}
 		}

@@ -33,5 +33,5 @@ func (s *Service) ListHealthChecks(
 }
 
 func noDelegationSet() error {
-	return bad("NoSuchDelegationSet", "There are no reusable delegation sets here: leave DelegationSetId out.")
+	return bad("NoSuchDelegationSet", "Reusable delegation sets are not supported. Omit DelegationSetId.")
 }

@@ -55,7 +55,7 @@ func (s *Service) ListResourceRecordSets(ctx context.Context, c *principal.Calle
 	size := most
 	if in.MaxItems != nil {
 		if *in.MaxItems < 1 {
-			return nil, invalid("MaxItems must be a number from 1 on.")
+			return nil, invalid("MaxItems must be a positive integer.")
 		}
 		size = min(most, int(*in.MaxItems))
 	}
@@ -65,7 +65,7 @@ func (s *Service) ListResourceRecordSets(ctx context.Context, c *principal.Calle
 			return nil, invalid("The StartRecordName %s is not a valid domain name.", *in.StartRecordName)
 		}
 	} else if in.StartRecordType != "" {
-		return nil, invalid("StartRecordType needs StartRecordName: use both as the previous answer has them.")
+		return nil, invalid("StartRecordType requires StartRecordName: use both values from the previous response.")
 	}
 	out := &sdk.ListResourceRecordSetsOutput{MaxItems: aws.Int32(int32(size))}
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
@@ -201,9 +201,9 @@ func checkRouting(in *types.ResourceRecordSet) string {
 	}
 	switch multivalue := aws.ToBool(in.MultiValueAnswer); {
 	case multivalue != (in.SetIdentifier != nil):
-		return "needs both SetIdentifier and MultiValueAnswer, or neither"
+		return "must have both SetIdentifier and MultiValueAnswer, or neither"
 	case multivalue && (len(in.ResourceRecords) != 1 || slices.Contains([]types.RRType{"CNAME", "NS", "SOA"}, in.Type)):
-		return "is a multivalue answer, so it needs exactly one value and another type than CNAME, NS and SOA"
+		return "is a multivalue answer, so it must have exactly one value and a type other than CNAME, NS and SOA"
 	}
 	return ""
 }
@@ -224,7 +224,7 @@ func (b *batch) read(in *types.ResourceRecordSet) (r fsm.RecordSet, problem stri
 			return r, fmt.Sprintf("An alias target with DNS name %s cannot have a TTL or resource records", r.Name)
 		}
 		if bare(in.AliasTarget.HostedZoneId) != string(b.zone.ID) {
-			return r, fmt.Sprintf("Tried to create an alias that targets %s in zone %s, and only targets in the same hosted zone are supported", aws.ToString(in.AliasTarget.DNSName), bare(in.AliasTarget.HostedZoneId))
+			return r, fmt.Sprintf("Tried to create an alias that targets %s in zone %s, but only targets in the same hosted zone are supported", aws.ToString(in.AliasTarget.DNSName), bare(in.AliasTarget.HostedZoneId))
 		}
 		r.Alias, r.Healthy = domain(aws.ToString(in.AliasTarget.DNSName)), in.AliasTarget.EvaluateTargetHealth
 		if r.Alias == "" {
@@ -232,7 +232,7 @@ func (b *batch) read(in *types.ResourceRecordSet) (r fsm.RecordSet, problem stri
 		}
 		return r, ""
 	case len(in.ResourceRecords) == 0 || in.TTL == nil:
-		return r, fmt.Sprintf("RRSet with DNS name %s needs a TTL and resource records, or an alias target", r.Name)
+		return r, fmt.Sprintf("RRSet with DNS name %s must have a TTL and resource records, or an alias target", r.Name)
 	case r.TTL < 0 || r.TTL > maxTTL:
 		return r, fmt.Sprintf("The TTL of the RRSet with DNS name %s must be from 0 to %d", r.Name, int64(maxTTL))
 	case len(in.ResourceRecords) > maxValues:

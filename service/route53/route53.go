@@ -55,7 +55,7 @@ const idLength = 20
 func (s *Service) newID(letter string) (string, error) {
 	raw := make([]byte, idLength)
 	if _, err := io.ReadFull(s.Rand, raw); err != nil {
-		return "", fmt.Errorf("draw an id: %w", err)
+		return "", fmt.Errorf("generate an ID: %w", err)
 	}
 	return letter + base32.StdEncoding.EncodeToString(raw)[:idLength], nil
 }

@@ -18,7 +18,7 @@ const maxTags = 50
 // onlyZones refuses the other type of resource that has tags in Route 53.
 func onlyZones(kind types.TagResourceType) error {
 	if kind != types.TagResourceTypeHostedzone {
-		return invalid("There are no health checks here: the ResourceType is hostedzone.")
+		return invalid("Health checks are not supported: ResourceType must be hostedzone.")
 	}
 	return nil
 }
@@ -42,7 +42,7 @@ func (s *Service) ChangeTagsForResource(ctx context.Context, c *principal.Caller
 			z.Tags = append(z.Tags, fsm.Tag{Key: aws.ToString(tag.Key), Value: aws.ToString(tag.Value)})
 		}
 		if len(z.Tags) > maxTags {
-			return invalid("A hosted zone can have %d tags at most.", maxTags)
+			return invalid("A hosted zone can have at most %d tags.", maxTags)
 		}
 		fsm.HostedZones.Save(d, fsm.HostedZoneKey(z.Account, z.ID), z)
 		return nil

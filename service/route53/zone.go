@@ -198,7 +198,7 @@ func pageSize(asked *int32) (int, error) {
 		return maxPage, nil
 	}
 	if *asked < 1 {
-		return 0, invalid("MaxItems must be a number from 1 on.")
+		return 0, invalid("MaxItems must be a positive integer.")
 	}
 	return min(int(*asked), maxPage), nil
 }
@@ -244,7 +244,7 @@ func (s *Service) ListHostedZonesByName(ctx context.Context, c *principal.Caller
 			return nil, bad("InvalidDomainName", "%s is not a valid domain name.", *in.DNSName)
 		}
 	} else if in.HostedZoneId != nil {
-		return nil, invalid("HostedZoneId needs DNSName: use both as the previous answer has them.")
+		return nil, invalid("HostedZoneId requires DNSName: use both values from the previous response.")
 	}
 	all, err := s.zones(ctx, c)
 	if err != nil {

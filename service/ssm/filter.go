@@ -49,7 +49,7 @@ func checkFilters(filters []types.ParameterStringFilter) error {
 			return bad("InvalidFilterOption", "The following filter option is not valid: %s. Valid options include: %s.", option, strings.Join(options[1:], ", "))
 		}
 		if len(f.Values) == 0 && !strings.HasPrefix(key, keyTag) {
-			return bad("InvalidFilterValue", "The filter %s needs a value.", key)
+			return bad("InvalidFilterValue", "The filter %s requires a value.", key)
 		}
 	}
 	return nil

@@ -41,11 +41,11 @@ func checkName(name string) error {
 	case reserved.MatchString(name):
 		return invalid(`Parameter name: can't be prefixed with "aws" or "ssm" (case-insensitive).`)
 	case !nameForm.MatchString(name) || len(name) > maxName || strings.HasSuffix(name, "/") || strings.Contains(name, "//"):
-		return invalid("Parameter name: can have letters, numbers and the symbols .-_, and slashes that divide it into a path; %d characters at most.", maxName)
+		return invalid("Parameter name: can contain only letters, numbers, the symbols .-_ and slashes as path separators, up to %d characters.", maxName)
 	case strings.Contains(name, "/") && !strings.HasPrefix(name, "/"):
-		return invalid("Parameter name must be a fully qualified name: a path begins with a slash.")
+		return invalid("Parameter name must be a fully qualified name: a path must begin with a slash.")
 	case strings.Count(name, "/") > maxLevels:
-		return bad("HierarchyLevelLimitExceededException", "A parameter name can have %d levels at most.", maxLevels)
+		return bad("HierarchyLevelLimitExceededException", "A parameter name can have at most %d levels.", maxLevels)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func checkPut(name string, in *sdk.PutParameterInput) error {
 	case !utf8.ValidString(*in.Value):
 		return invalid("Parameter value must be UTF-8.")
 	case aws.ToString(in.Policies) != "" && strings.TrimSpace(*in.Policies) != "[]":
-		return invalid("Parameter policies are not supported: leave Policies out.")
+		return invalid("Parameter policies are not supported. Omit Policies.")
 	case aws.ToBool(in.Overwrite) && len(in.Tags) > 0:
 		return invalid("Invalid request: tags and overwrite can't be used together. To create a parameter with tags, please remove overwrite flag. To update tags for an existing parameter, please use AddTagsToResource or RemoveTagsFromResource.")
 	case size > maxAdvanced:
@@ -191,11 +191,12 @@ func checkDataType(v *fsm.View, c *principal.Caller, x fsm.ParameterVersion, val
 		return nil
 	case dataTypeAMI:
 		if image, ok := fsm.Images.Get(v, fsm.ImageID(value)); !ok || !image.LaunchableBy(account(c)) || x.Type != string(types.ParameterTypeString) {
-			return invalid("The value of a parameter of the data type %s must be the id of an image that you may launch, and its type String.", dataTypeAMI)
+			return invalid("The value of a parameter of the data type %s must be the ID of an image that you can "+
+				"launch, and its type must be String.", dataTypeAMI)
 		}
 		return nil
 	}
-	return invalid("The data type %s is not supported: give %s or %s.", x.DataType, dataTypeText, dataTypeAMI)
+	return invalid("The data type %s is not supported: specify %s or %s.", x.DataType, dataTypeText, dataTypeAMI)
 }
 
 // forgetOldest removes the oldest version when a parameter has as many as it can have. A version with a label stays, as in AWS.

@@ -50,7 +50,7 @@ func (s *Service) authorizeKey(ctx context.Context, c *principal.Caller, k keyUs
 	if may, err := s.cfg.MayUseKey(ctx, c, use); may || err != nil {
 		return err
 	}
-	return bad("AccessDeniedException", "The request needs the permission kms:%s on %s.",
+	return bad("AccessDeniedException", "The request requires the permission kms:%s on %s.",
 		k.operation, cmp.Or(use.Key, defaultKey))
 }
 
@@ -78,7 +78,7 @@ func (s *Service) seal(v *fsm.View, x found, in *sdk.PutParameterInput, allowed 
 	}
 	if key != nil {
 		if !fsm.LevelReached(v, 3) {
-			return out, bad("InvalidKeyId", "Customer managed keys need all nodes upgraded: leave KeyId out until then.")
+			return out, bad("InvalidKeyId", "Customer managed keys are not available until all nodes are upgraded. Omit KeyId until then.")
 		}
 		out.CustomerKey, out.KeyName = key.ID, *in.KeyId
 		if value, err = s.cfg.Keys.Encrypt(key, value, out.SealContext()); err != nil {

@@ -50,11 +50,12 @@ func refusal(err error) error {
 	case !errors.As(err, &refused):
 		return err
 	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return bad("ParameterLimitExceeded", "You have exceeded the number of parameters for this account: %d. Ask the operator of this region for more.", refused.Limit)
+		return bad("ParameterLimitExceeded", "You have exceeded the number of parameters for this account: %d. "+
+			"Contact your operator to request a quota increase.", refused.Limit)
 	case errors.Is(err, fsm.ErrConflict):
 		return bad("TooManyUpdates", "There are concurrent updates for a resource that supports one update at a time.")
 	}
-	return fmt.Errorf("no words of Systems Manager for this refusal: %w", err)
+	return fmt.Errorf("no Systems Manager error code for: %w", err)
 }
 
 func bad(code, format string, args ...any) *protocol.Error {
@@ -79,7 +80,7 @@ func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account
 func (s *Service) newID() (fsm.ParameterID, error) {
 	raw := make([]byte, 9)
 	if _, err := io.ReadFull(s.cfg.Rand, raw); err != nil {
-		return "", fmt.Errorf("draw an id: %w", err)
+		return "", fmt.Errorf("generate an ID: %w", err)
 	}
 	return fsm.ParameterID("param-" + hex.EncodeToString(raw)[:17]), nil
 }
@@ -93,7 +94,7 @@ type found struct {
 
 func notFound(name string) error {
 	if strings.HasPrefix(name, fsm.PublicPath) {
-		return bad("ParameterNotFound", "Parameter %s not found. The operator of this region adds it with: hive image alias set NAME IMAGE", name)
+		return bad("ParameterNotFound", "Parameter %s not found. An operator can add it with: hive image alias set NAME IMAGE", name)
 	}
 	return bad("ParameterNotFound", "Parameter %s not found.", name)
 }

@@ -106,7 +106,7 @@ func (s *Service) InstanceCredentials(ctx context.Context, i fsm.Instance, versi
 	})
 	switch {
 	case err != nil && kept:
-		s.cfg.Log.WarnContext(ctx, "no new credentials for an instance yet", "instance", i.ID, "role", role.Name, "cause", err)
+		s.cfg.Log.WarnContext(ctx, "cannot refresh instance credentials yet", "instance", i.ID, "role", role.Name, "cause", err)
 		return have, nil
 	case err != nil:
 		return InstanceCredentials{}, err

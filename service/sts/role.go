@@ -65,7 +65,7 @@ func (s *Service) AssumeRole(ctx context.Context, c *principal.Caller, in *awsst
 // newAssumption reads the parts of a request that do not depend on the caller.
 func newAssumption(in *awssts.AssumeRoleInput) (*assumption, error) {
 	if len(in.ProvidedContexts) > 0 {
-		return nil, param.Invalid("The parameter ProvidedContexts is not supported: leave it out.")
+		return nil, param.Invalid("The parameter ProvidedContexts is not supported. Omit it.")
 	}
 	ask := &assumption{action: access.ActionAssumeRole, externalID: in.ExternalId}
 	var err error

@@ -148,7 +148,8 @@ func (s *Service) samlIdentity(ctx context.Context, account fsm.AccountID, arn, 
 }
 
 func errEncrypted() error {
-	return invalidIdentity("Encrypted assertions are not supported: have the identity provider sign them only.")
+	return invalidIdentity("Encrypted assertions are not supported: " +
+		"configure the identity provider to sign them without encryption.")
 }
 
 // samlRefusal returns AWS's error for a response that is refused.

@@ -42,7 +42,7 @@ func (s *Service) AssumeRoleWithWebIdentity(ctx context.Context, c *principal.Ca
 		return nil, err
 	}
 	if in.ProviderId != nil {
-		return nil, param.Invalid("ProviderId is for OAuth 2.0 access tokens, of which no provider is known; leave it out for an OpenID Connect token.")
+		return nil, param.Invalid("ProviderId applies only to OAuth 2.0 access tokens, which are not supported. Omit it for an OpenID Connect token.")
 	}
 	text, err := param.Required(in.WebIdentityToken, "webIdentityToken", maxIdentity)
 	if err != nil {
@@ -282,7 +282,7 @@ func (id *webIdentity) tags(ask *assumption, c *principal.Caller) error {
 	}
 	for key, values := range given.Tags {
 		if len(values) != 1 {
-			return invalidIdentity("The claim %s is malformed: a tag has one value.", claimTags)
+			return invalidIdentity("The claim %s is malformed: a tag must have exactly one value.", claimTags)
 		}
 		ask.session.Tags = append(ask.session.Tags, principal.Tag{Key: key, Value: values[0]})
 	}
@@ -310,7 +310,7 @@ func claimValues(raw json.RawMessage) []string {
 	return out
 }
 
-var errStructure = errors.New("a claim with a structure")
+var errStructure = errors.New("the claim has a nested value")
 
 func claimValue(raw json.RawMessage) (string, error) {
 	var v any

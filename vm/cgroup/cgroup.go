@@ -32,7 +32,7 @@ const (
 var needed = []string{"cpu", "memory", "pids"} //nolint:gochecknoglobals // a table, never written
 
 // ErrNone means that this host has no cgroup for guests.
-var ErrNone = errors.New("no cgroup for guests")
+var ErrNone = errors.New("no cgroup for instances")
 
 // Parent is a delegated cgroup, as one node uses it.
 type Parent struct {
@@ -53,7 +53,7 @@ func (p Parent) Check() error {
 func (p Parent) controllers() ([]string, error) {
 	raw, err := os.ReadFile(filepath.Join(p.Dir, available))
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%w: there is no %s", ErrNone, p.Dir)
+		return nil, fmt.Errorf("%w: %s does not exist", ErrNone, p.Dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNone, err)

@@ -62,7 +62,7 @@ func TestAnEmulatedGuestHasRoomForItsTranslations(t *testing.T) {
 func TestAHostWithoutTheControllersSaysSo(t *testing.T) {
 	for p, want := range map[Parent]string{
 		delegated(t, "cpu io"):                         "lacks the controllers memory, pids",
-		{Dir: filepath.Join(t.TempDir(), "x.service")}: "there is no ",
+		{Dir: filepath.Join(t.TempDir(), "x.service")}: " does not exist",
 	} {
 		for what, err := range map[string]error{"Check": p.Check(), "Make": p.Make("i-1", Limits{}), "Adopt": p.Adopt("i-1", 1, Limits{})} {
 			if !errors.Is(err, ErrNone) || !strings.Contains(err.Error(), want) {

@@ -119,7 +119,7 @@ func pad(file string, size int64) error {
 	}
 	st, err := f.Stat()
 	if err == nil && st.Size() > size {
-		err = fmt.Errorf("%w: the disk became %d bytes, not %d", ErrSize, st.Size(), size)
+		err = fmt.Errorf("%w: the converted disk is %d bytes, expected %d", ErrSize, st.Size(), size)
 	}
 	if err == nil {
 		err = f.Truncate(size)

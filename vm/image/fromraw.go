@@ -28,7 +28,7 @@ func FromRaw(ctx context.Context, src, format, dst string, progress func(done, t
 	want, _ := formatNamed(format)
 	options, ok := written[want]
 	if !ok {
-		return fmt.Errorf("%w: %q is none of vmdk, vhd, qcow2", ErrFormat, format)
+		return fmt.Errorf("%w: %q is not one of vmdk, vhd, qcow2", ErrFormat, format)
 	}
 	from, err := absolute(src)
 	if err != nil {
@@ -40,9 +40,9 @@ func FromRaw(ctx context.Context, src, format, dst string, progress func(done, t
 	}
 	switch {
 	case st.Size()%Sector != 0:
-		return fmt.Errorf("%w: %d bytes are no whole number of sectors", ErrSize, st.Size())
+		return fmt.Errorf("%w: %d bytes is not a whole number of sectors", ErrSize, st.Size())
 	case want == VHD && st.Size() > MaxVHD:
-		return fmt.Errorf("%w: a VHD has at most %d GiB; choose another format", ErrSize, MaxVHD>>30)
+		return fmt.Errorf("%w: a VHD is limited to %d GiB; choose another format", ErrSize, MaxVHD>>30)
 	}
 	to, err := filepath.Abs(dst)
 	if err != nil {

@@ -53,7 +53,7 @@ func detect(h head) (string, error) {
 	case h.at(0, "KDMV"):
 		return VMDK, nil
 	case h.at(0, "# Disk DescriptorFile"):
-		return VMDK, fmt.Errorf("%w: a VMDK descriptor whose disk lies in other files; convert it to one file first", ErrUnsafe)
+		return VMDK, fmt.Errorf("%w: the VMDK descriptor has external extents; convert it to a single file first", ErrUnsafe)
 	case h.at(0, "vhdxfile"):
 		return VHDX, nil
 	case h.at(0, "conectix") || bytes.HasPrefix(h.last, []byte("conectix")):
@@ -69,7 +69,7 @@ func detect(h head) (string, error) {
 		{0, "PK\x03\x04", "zip"}, {257, "ustar", "tar"},
 	} {
 		if h.at(p.offset, p.magic) {
-			return Raw, fmt.Errorf("%w: the file is packed by %s; unpack it first", ErrFormat, p.what)
+			return Raw, fmt.Errorf("%w: the file is packed with %s; unpack it first", ErrFormat, p.what)
 		}
 	}
 	return Raw, nil
@@ -87,7 +87,7 @@ func (h head) alone(format string) error {
 		// the start.
 		for _, footer := range [][]byte{h.last, h.first} {
 			if len(footer) >= 64 && bytes.HasPrefix(footer, []byte("conectix")) && binary.BigEndian.Uint32(footer[60:]) == 4 {
-				return fmt.Errorf("%w: a VHD that is the difference to a parent", ErrUnsafe)
+				return fmt.Errorf("%w: a differencing VHD", ErrUnsafe)
 			}
 		}
 	}
@@ -99,7 +99,7 @@ func (h head) alone(format string) error {
 // Source: docs/interop/qcow2.txt of QEMU.
 func (h head) aloneQCOW2() error {
 	if len(h.first) < 72 {
-		return fmt.Errorf("%w: the header is cut off", ErrFormat)
+		return fmt.Errorf("%w: the header is truncated", ErrFormat)
 	}
 	if binary.BigEndian.Uint64(h.first[8:]) != 0 {
 		return fmt.Errorf("%w: a qcow2 with a backing file", ErrUnsafe)
@@ -115,21 +115,21 @@ func (h head) aloneQCOW2() error {
 // Virtual Disk Format 5.0; block/vmdk.c of QEMU.
 func (h head) aloneVMDK() error {
 	if len(h.first) < Sector {
-		return fmt.Errorf("%w: the header is cut off", ErrFormat)
+		return fmt.Errorf("%w: the header is truncated", ErrFormat)
 	}
 	if binary.LittleEndian.Uint64(h.first[12:]) == 0 {
-		return fmt.Errorf("%w: a VMDK whose disk lies in other files", ErrUnsafe)
+		return fmt.Errorf("%w: a VMDK with external extents", ErrUnsafe)
 	}
 	at, length := binary.LittleEndian.Uint64(h.first[28:]), binary.LittleEndian.Uint64(h.first[36:])
 	if at == 0 {
 		return nil // without a descriptor, no file is named
 	}
 	if at > 1<<20 || length > 1<<20 || (at+length)*Sector > uint64(len(h.first)) {
-		return fmt.Errorf("%w: the VMDK's descriptor lies where none does", ErrFormat)
+		return fmt.Errorf("%w: the VMDK descriptor has an invalid location", ErrFormat)
 	}
 	text := h.first[at*Sector : (at+length)*Sector]
 	if bytes.Contains(bytes.ToLower(text), []byte("parentfilenamehint")) {
-		return fmt.Errorf("%w: a VMDK that is the difference to a parent", ErrUnsafe)
+		return fmt.Errorf("%w: a VMDK delta disk", ErrUnsafe)
 	}
 	return nil
 }

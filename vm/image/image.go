@@ -21,7 +21,7 @@ import (
 var (
 	ErrFormat = errors.New("not a disk image of this format")
 	ErrUnsafe = errors.New("the image refers to other files, which is not allowed")
-	ErrSize   = errors.New("the size of the disk is not allowed")
+	ErrSize   = errors.New("unsupported disk size")
 	// ErrAppliance is the refusal of an OVA that is damaged, or that has what cannot be imported.
 	ErrAppliance = errors.New("the appliance cannot be imported")
 	ErrTool      = errors.New("qemu-img is not installed (package qemu-utils)")
@@ -98,10 +98,10 @@ func ProbeAs(ctx context.Context, file, format string) (Info, error) {
 	case format != "":
 		want, ok := formatNamed(format)
 		if !ok {
-			return Info{}, fmt.Errorf("%w: %q is none of raw, qcow2, vmdk, vhd, vhdx, vdi", ErrFormat, format)
+			return Info{}, fmt.Errorf("%w: %q is not one of raw, qcow2, vmdk, vhd, vhdx, vdi", ErrFormat, format)
 		}
 		if want != Raw && want != found {
-			return Info{}, fmt.Errorf("%w: it is no %s", ErrFormat, format)
+			return Info{}, fmt.Errorf("%w: expected %s", ErrFormat, format)
 		}
 		found = want
 	}
@@ -117,7 +117,7 @@ func ProbeAs(ctx context.Context, file, format string) (Info, error) {
 
 func checkSize(size int64) error {
 	if size <= 0 || size > MaxSize {
-		return fmt.Errorf("%w: %d bytes, at most %d", ErrSize, size, int64(MaxSize))
+		return fmt.Errorf("%w: %d bytes (maximum %d)", ErrSize, size, int64(MaxSize))
 	}
 	return nil
 }
@@ -196,7 +196,7 @@ func absolute(file string) (string, error) {
 	if st, err := os.Stat(path); err != nil {
 		return "", err
 	} else if !st.Mode().IsRegular() {
-		return "", fmt.Errorf("%w: %s is no file", ErrFormat, file)
+		return "", fmt.Errorf("%w: %s is not a regular file", ErrFormat, file)
 	}
 	return path, nil
 }

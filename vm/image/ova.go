@@ -100,7 +100,7 @@ func readAppliance(f *os.File) (*appliance, error) {
 			return nil // macOS's tar stores extended attributes in such files
 		}
 		if _, twice := a.files[name]; twice {
-			return fmt.Errorf("%w: the appliance has two files %.100q", ErrAppliance, name)
+			return fmt.Errorf("%w: the appliance has two files named %.100q", ErrAppliance, name)
 		}
 		a.files[name] = size
 		switch {
@@ -137,7 +137,7 @@ func readAppliance(f *os.File) (*appliance, error) {
 		d.name = a.resolve(d.name)
 		size, ok := a.files[d.name]
 		if !ok {
-			return nil, fmt.Errorf("%w: the disk %.100q is missing in the .ova; export the appliance again", ErrAppliance, d.name)
+			return nil, fmt.Errorf("%w: the disk %.100q is missing from the .ova; export the appliance again", ErrAppliance, d.name)
 		}
 		a.size += size
 	}
@@ -172,13 +172,13 @@ func members(f *os.File, each func(name string, size int64, r io.Reader) error) 
 		case errors.Is(err, io.EOF):
 			return nil
 		case errors.Is(err, io.ErrUnexpectedEOF):
-			return fmt.Errorf("%w: the .ova is cut off; copy it again", ErrAppliance)
+			return fmt.Errorf("%w: the .ova is truncated; copy it again", ErrAppliance)
 		case err != nil:
-			return fmt.Errorf("%w: the .ova is damaged: %w", ErrAppliance, err)
+			return fmt.Errorf("%w: the .ova is corrupt: %w", ErrAppliance, err)
 		case n == maxMembers:
 			return fmt.Errorf("%w: the .ova has more than %d files", ErrAppliance, maxMembers)
 		case h.Typeflag != tar.TypeReg:
-			return fmt.Errorf("%w: %.100q in the .ova is no regular file", ErrUnsafe, h.Name)
+			return fmt.Errorf("%w: %.100q in the .ova is not a regular file", ErrUnsafe, h.Name)
 		}
 		name, err := memberName(h.Name)
 		if err != nil {
@@ -192,11 +192,11 @@ func members(f *os.File, each func(name string, size int64, r io.Reader) error) 
 
 func readText(name string, size int64, r io.Reader) ([]byte, error) {
 	if size > maxDescriptor {
-		return nil, fmt.Errorf("%w: %.100q has %d bytes, at most %d are allowed", ErrSize, name, size, maxDescriptor)
+		return nil, fmt.Errorf("%w: %.100q is %d bytes (maximum %d)", ErrSize, name, size, maxDescriptor)
 	}
 	text, err := io.ReadAll(r)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the .ova is cut off in %.100q; copy it again", ErrAppliance, name)
+		return nil, fmt.Errorf("%w: the .ova is truncated in %.100q; copy it again", ErrAppliance, name)
 	}
 	return text, nil
 }
@@ -244,7 +244,7 @@ func (a *appliance) unpack(ctx context.Context, f *os.File, d packedDisk, out *o
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, gzip.ErrChecksum) || errors.Is(err, gzip.ErrHeader):
-		return fmt.Errorf("%w: the disk %.100q is damaged; copy or export the appliance again: %w", ErrAppliance, d.name, err)
+		return fmt.Errorf("%w: the disk %.100q is corrupt; copy or export the appliance again: %w", ErrAppliance, d.name, err)
 	}
 	return err
 }

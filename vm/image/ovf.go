@@ -50,7 +50,8 @@ func readOVF(raw []byte) ([]packedDisk, error) {
 		return nil, fmt.Errorf("%w: the .ovf descriptor cannot be read: %w", ErrAppliance, err)
 	}
 	if x.Collection != nil || len(x.Systems) > 1 {
-		return nil, fmt.Errorf("%w: the appliance has several machines; export each to a file of its own", ErrAppliance)
+		return nil, fmt.Errorf("%w: the appliance has multiple virtual machines; export each to a separate file",
+			ErrAppliance)
 	}
 	var out []packedDisk
 	for _, id := range x.order() {
@@ -63,10 +64,10 @@ func readOVF(raw []byte) ([]packedDisk, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("%w: the .ovf descriptor names no disk with a file", ErrAppliance)
+		return nil, fmt.Errorf("%w: the .ovf descriptor references no disk file", ErrAppliance)
 	}
 	if len(out) > maxAllowedDisks {
-		return nil, fmt.Errorf("%w: the machine has %d disks, at most %d are allowed", ErrAppliance, len(out), maxAllowedDisks)
+		return nil, fmt.Errorf("%w: the virtual machine has %d disks (maximum %d)", ErrAppliance, len(out), maxAllowedDisks)
 	}
 	return out, nil
 }
@@ -107,7 +108,7 @@ func (x *ovf) disk(id string) (packedDisk, error) {
 		case d.File == "":
 			return packedDisk{}, nil
 		case d.Parent != "":
-			return packedDisk{}, fmt.Errorf("%w: the disk %q is the difference to a parent; export the machine without snapshots", ErrUnsafe, id)
+			return packedDisk{}, fmt.Errorf("%w: the disk %q is a delta disk; export the virtual machine without snapshots", ErrUnsafe, id)
 		}
 		capacity, err := capacityOf(d.Capacity, d.Unit)
 		if err != nil {
@@ -123,7 +124,7 @@ func (x *ovf) disk(id string) (packedDisk, error) {
 			name, err := memberName(f.Name)
 			return packedDisk{name, capacity}, err
 		}
-		return packedDisk{}, fmt.Errorf("%w: the .ovf descriptor names no file for the disk %q", ErrAppliance, id)
+		return packedDisk{}, fmt.Errorf("%w: the .ovf descriptor references no file for the disk %q", ErrAppliance, id)
 	}
 	return packedDisk{}, fmt.Errorf("%w: the .ovf descriptor has no disk %q", ErrAppliance, id)
 }
@@ -132,18 +133,18 @@ func (x *ovf) disk(id string) (packedDisk, error) {
 func capacityOf(count, unit string) (int64, error) {
 	n, err := strconv.ParseInt(strings.TrimSpace(count), 10, 64)
 	if err != nil || n <= 0 {
-		return 0, fmt.Errorf("%w: the capacity %q is no number of bytes", ErrSize, count)
+		return 0, fmt.Errorf("%w: the capacity %q is not a number of bytes", ErrSize, count)
 	}
 	unit = strings.ReplaceAll(strings.ToLower(unit), " ", "")
 	power := 0
 	if unit != "" && unit != "byte" && unit != "bytes" {
 		exponent, ok := strings.CutPrefix(unit, "byte*2^")
 		if power, err = strconv.Atoi(exponent); !ok || err != nil || power < 0 || power > 40 {
-			return 0, fmt.Errorf("%w: the unit %q of the capacity is unknown", ErrSize, unit)
+			return 0, fmt.Errorf("%w: unknown capacity unit %q", ErrSize, unit)
 		}
 	}
 	if n > MaxSize>>power {
-		return 0, fmt.Errorf("%w: a capacity of %s %s, at most %d TiB", ErrSize, count, unit, MaxSize>>40)
+		return 0, fmt.Errorf("%w: the capacity is %s %s (maximum %d TiB)", ErrSize, count, unit, MaxSize>>40)
 	}
 	return n << power, nil
 }
@@ -152,7 +153,7 @@ func capacityOf(count, unit string) (int64, error) {
 func memberName(name string) (string, error) {
 	clean := path.Clean(name)
 	if name == "" || clean == "." || clean == ".." || strings.ContainsAny(clean, "/\\\x00") {
-		return "", fmt.Errorf("%w: the appliance names the file %.100q; only files beside the .ovf descriptor are allowed", ErrUnsafe, name)
+		return "", fmt.Errorf("%w: the appliance references the file %.100q; files must be in the same directory as the .ovf descriptor", ErrUnsafe, name)
 	}
 	return clean, nil
 }

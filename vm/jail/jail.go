@@ -50,7 +50,7 @@ func Parse(words []string) (j Jail, rest []string, in bool, err error) {
 // stay outside.
 func (j Jail) Enter() error {
 	if j.User <= 0 {
-		return fmt.Errorf("user %d is none for a jail", j.User)
+		return fmt.Errorf("user %d cannot be used for a jail", j.User)
 	}
 	runtime.LockOSThread()
 	if err := unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS); err != nil {
@@ -65,7 +65,7 @@ func (j Jail) Enter() error {
 	// The host's mounts go with its root, so the jail does not hold a disk or a network that the host gives up.
 	err = errors.Join(unix.Chdir(j.Root), unix.PivotRoot(".", "."), unix.Unmount(".", unix.MNT_DETACH), unix.Chdir("/"))
 	if err != nil {
-		return fmt.Errorf("the jail's root: %w", err)
+		return fmt.Errorf("jail root: %w", err)
 	}
 	return j.become()
 }
@@ -73,7 +73,7 @@ func (j Jail) Enter() error {
 // build mounts what the program may see below the jail's root.
 func (j Jail) build() error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
-		return fmt.Errorf("mounts of its own: %w", err)
+		return fmt.Errorf("private mounts: %w", err)
 	}
 	if err := unix.Mount("tmpfs", j.Root, "tmpfs", unix.MS_NOSUID|unix.MS_NOEXEC, "mode=755,size=1m"); err != nil {
 		return fmt.Errorf("%s: %w", j.Root, err)
@@ -154,7 +154,7 @@ func (j Jail) show(path string) error {
 func (j Jail) become() error {
 	if j.Locked != 0 {
 		if err := unix.Setrlimit(unix.RLIMIT_MEMLOCK, &unix.Rlimit{Cur: j.Locked, Max: j.Locked}); err != nil {
-			return fmt.Errorf("limit of locked memory: %w", err)
+			return fmt.Errorf("locked memory limit: %w", err)
 		}
 	}
 	groups := []int{j.User}

@@ -26,5 +26,5 @@ func featuresIn(cpuinfo string) ([]string, error) {
 			return out, nil
 		}
 	}
-	return nil, errors.New("/proc/cpuinfo names no features of the processor")
+	return nil, errors.New("/proc/cpuinfo lists no CPU features")
 }

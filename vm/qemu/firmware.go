@@ -90,7 +90,7 @@ func Emulates(ctx context.Context, arch string) error {
 	}
 	known, err := exec.CommandContext(ctx, binary, "-machine", "virt", "-cpu", "help").Output()
 	if err == nil && !slices.Contains(strings.Fields(string(known)), armCPU) {
-		err = fmt.Errorf("%w: %s is older than version 7.0 and knows no %s", ErrNoEmulator, binary, armCPU)
+		err = fmt.Errorf("%w: %s is older than version 7.0 and does not support %s", ErrNoEmulator, binary, armCPU)
 	}
 	return err
 }

@@ -61,9 +61,9 @@ func Probe(ctx context.Context, binary string) (accel, why string) {
 	return remembered(ctx, answerFile, binary, "/dev/kvm", func() (accel, why string, keep bool) {
 		took, err := trialOf(HostArch()).run(ctx, binary, KVM, "host")
 		if err != nil {
-			return TCG, "KVM opens but runs no guest: " + err.Error(), ctx.Err() == nil && took < probeTime // later, the host may be less busy
+			return TCG, "KVM is present but cannot run a guest: " + err.Error(), ctx.Err() == nil && took < probeTime // later, the host may be less busy
 		}
-		return KVM, fmt.Sprintf("a guest ran under it in %d ms", took.Milliseconds()), true
+		return KVM, fmt.Sprintf("a test guest ran in %d ms", took.Milliseconds()), true
 	})
 }
 
@@ -99,11 +99,11 @@ func (g trial) run(ctx context.Context, binary, accel, cpu string) (took time.Du
 	case cmd.ProcessState != nil && cmd.ProcessState.ExitCode() == g.exit && strings.Contains(output.String(), g.says):
 		return took, nil
 	case ctx.Err() != nil:
-		return took, fmt.Errorf("it did not come to its end within %s", probeTime)
+		return took, fmt.Errorf("the test guest did not finish within %s", probeTime)
 	case errors.As(err, &exit) && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL:
-		return took, fmt.Errorf("it did not come to its end within %d s of processor time", probeCPU)
+		return took, fmt.Errorf("the test guest did not finish within %d s of CPU time", probeCPU)
 	case err == nil:
-		err = errors.New("ended too early")
+		err = errors.New("exited prematurely")
 	}
 	words, _, _ := strings.Cut(strings.TrimSpace(output.String()), "\n")
 	return took, fmt.Errorf("%w: %s", err, strings.TrimPrefix(words, filepath.Base(binary)+": "))

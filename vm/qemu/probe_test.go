@@ -83,7 +83,7 @@ func TestProbeOfAGuestThatNeverEndsTakesItsTimeOnly(t *testing.T) {
 func TestProbeOfAGuestThatNeverEndsTakesLittleProcessorTime(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	_, err := trialOf(X86).run(t.Context(), emulator(t), TCG, "486")
-	if err == nil || !strings.Contains(err.Error(), "processor time") && !strings.Contains(err.Error(), probeTime.String()) {
+	if err == nil || !strings.Contains(err.Error(), "CPU time") && !strings.Contains(err.Error(), probeTime.String()) {
 		t.Errorf("error is %v", err)
 	}
 	if left, err := os.ReadDir(os.TempDir()); err != nil || len(left) > 0 {

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrGone means that a process has ended. Its pid may belong to another process by now.
-var ErrGone = errors.New("process is gone")
+var ErrGone = errors.New("process has exited")
 
 // Mark identifies a process permanently. A pid can be reused, but not with the same start time and boot id.
 type Mark struct {
@@ -224,11 +224,11 @@ func (p *Process) watch() {
 	pid, err := unix.Wait4(p.mark.PID, &status, unix.WNOHANG, nil)
 	switch {
 	case err != nil || pid != p.mark.PID:
-		p.status = "ended while nobody waited for its status"
+		p.status = "exited with unknown status"
 	case status.Signaled():
-		p.status = "ended by signal: " + status.Signal().String()
+		p.status = "terminated by signal: " + status.Signal().String()
 	default:
-		p.status = "ended with status " + strconv.Itoa(status.ExitStatus())
+		p.status = "exited with status " + strconv.Itoa(status.ExitStatus())
 	}
 }
 

@@ -40,7 +40,7 @@ func start(t *testing.T, script string) (*Process, string) {
 
 func TestProcessTellsHowItEnded(t *testing.T) {
 	for script, want := range map[string]string{
-		"exit 3": "ended with status 3", "kill -SEGV $$": "ended by signal: segmentation fault",
+		"exit 3": "exited with status 3", "kill -SEGV $$": "terminated by signal: segmentation fault",
 	} {
 		p, _ := start(t, script)
 		<-p.Done()

@@ -50,7 +50,7 @@ const (
 const reconnectDelay = 24 * 60 * 60
 
 // ErrSpec means that the Spec is not valid.
-var ErrSpec = errors.New("no such guest can be built")
+var ErrSpec = errors.New("invalid guest configuration")
 
 // Spec describes a guest completely: its command line follows from it.
 type Spec struct {
@@ -155,13 +155,13 @@ func (s Spec) check() error {
 	case s.Arch != X86 && s.Arch != ARM:
 		return fmt.Errorf("%w: architecture %q", ErrSpec, s.Arch)
 	case s.Arch == ARM && s.Firmware.Code == "":
-		return fmt.Errorf("%w: arm64 boots by UEFI only", ErrSpec)
+		return fmt.Errorf("%w: arm64 requires UEFI boot", ErrSpec)
 	case s.VCPUs < 1 || s.Memory < 1:
 		return fmt.Errorf("%w: %d vCPUs, %d MiB", ErrSpec, s.VCPUs, s.Memory)
 	case len(s.Disks) > MaxDisks:
 		return fmt.Errorf("%w: %d volumes, at most %d can be attached", ErrSpec, len(s.Disks), MaxDisks)
 	case len(s.GPUs) > maxGPUs:
-		return fmt.Errorf("%w: %d GPUs, at most %d fit", ErrSpec, len(s.GPUs), maxGPUs)
+		return fmt.Errorf("%w: %d GPUs, at most %d can be attached", ErrSpec, len(s.GPUs), maxGPUs)
 	case len(s.NICs) > MaxNICs:
 		return fmt.Errorf("%w: %d network interfaces, at most %d can be attached", ErrSpec, len(s.NICs), MaxNICs)
 	}

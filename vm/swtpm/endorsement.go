@@ -113,7 +113,7 @@ func (t template) create(tpm io.ReadWriter) (Key, error) {
 func parseRSA(unique []byte) (any, error) {
 	modulus, _ := cutSized(unique)
 	if len(modulus) != 256 {
-		return nil, fmt.Errorf("a modulus of %d bytes", len(modulus))
+		return nil, fmt.Errorf("unexpected modulus size of %d bytes", len(modulus))
 	}
 	return &rsa.PublicKey{N: new(big.Int).SetBytes(modulus), E: 65537}, nil
 }
@@ -136,7 +136,7 @@ func command(tpm io.ReadWriter, tag uint16, code uint32, parts ...[]byte) ([]byt
 	}
 	size, result := binary.BigEndian.Uint32(header[2:]), binary.BigEndian.Uint32(header[6:])
 	if result != 0 || size < headerSize || size > maxAnswer {
-		return nil, fmt.Errorf("the TPM answers command %#x with %#x in %d bytes", code, result, size)
+		return nil, fmt.Errorf("TPM command %#x returned %#x in %d bytes", code, result, size)
 	}
 	answer := make([]byte, size-headerSize)
 	_, err := io.ReadFull(tpm, answer)

@@ -16,7 +16,7 @@ import (
 // Errors of this package.
 var (
 	ErrMissing = errors.New("swtpm is not installed")
-	ErrState   = errors.New("the file with the TPM's state is not one that swtpm writes")
+	ErrState   = errors.New("the TPM state file is not in swtpm format")
 )
 
 // StateFile is the name of the file with all that a TPM keeps without power. swtpm replaces it atomically, before it answers a command.
@@ -37,7 +37,7 @@ func Find() (string, error) {
 // StateOption returns the word by which a command line names the directory of the state. It identifies the process.
 func StateOption(dir string) (string, error) {
 	if strings.Contains(dir, ",") { // swtpm has no way to escape one
-		return "", fmt.Errorf("swtpm takes no directory with a comma in its path: %s", dir)
+		return "", fmt.Errorf("swtpm does not support a comma in the directory path: %s", dir)
 	}
 	return "dir=" + dir + ",mode=0600", nil
 }

@@ -15,8 +15,8 @@ import (
 var (
 	ErrAddress  = errors.New("not a PCI address such as 0000:3b:00.0")
 	ErrNoDevice = errors.New("this host has no such PCI device")
-	ErrNoIOMMU  = errors.New("no IOMMU isolates it")
-	ErrNotBound = errors.New("not bound to the driver vfio-pci")
+	ErrNoIOMMU  = errors.New("not isolated by an IOMMU")
+	ErrNotBound = errors.New("not bound to the vfio-pci driver")
 	ErrShared   = errors.New("its IOMMU group has another device")
 )
 
@@ -134,7 +134,7 @@ func (s Sysfs) Check(addresses []string) []error {
 	for i, address := range addresses {
 		d, err := s.Find(address)
 		if first, shared := taken[d.Group]; err == nil && shared {
-			err = fmt.Errorf("%s: %w: %s, with which it goes to an instance", address, ErrShared, first)
+			err = fmt.Errorf("%s: %w: %s, which must be passed through with it", address, ErrShared, first)
 		} else if err == nil {
 			taken[d.Group] = address
 		}

@@ -19,7 +19,8 @@ func service() protocol.Service {
 			return "", ""
 		},
 		Words: protocol.Words{
-			BadPage: protocol.Errorf(http.StatusBadRequest, "InvalidNextToken", "The token is invalid: use that of the previous answer, with the same parameters."),
+			BadPage: protocol.Errorf(http.StatusBadRequest, "InvalidNextToken",
+				"The token is invalid: use the value from the previous response, with the same parameters."),
 		},
 	}
 }

@@ -17,7 +17,7 @@ func service() protocol.Service {
 				return protocol.Errorf(http.StatusBadRequest, "UnsupportedOperationException", "The operation %s is not supported.", op)
 			},
 			BadPage: protocol.Errorf(http.StatusBadRequest, "InvalidNextTokenException",
-				"The token is not valid: use that of the previous answer, with the same parameters."),
+				"The token is not valid: use the value from the previous response, with the same parameters."),
 		},
 		Complaints: protocol.Complaints{Members: []protocol.MemberCode{
 			{Member: "maxResults", Code: "InvalidMaxResultsException"},

@@ -24,7 +24,8 @@ func service() protocol.Service {
 				return protocol.Errorf(http.StatusBadRequest, "UnsupportedOperation", "The operation %s is not supported.", op)
 			},
 			BadPage: protocol.Errorf(http.StatusBadRequest, "InvalidNextToken",
-				"The specified NextToken is not valid: use that of the previous answer, with the same parameters."),
+				"The specified NextToken is not valid: use the value from the previous response, "+
+					"with the same parameters."),
 			Internal: protocol.Errorf(http.StatusInternalServerError, "InternalError", "We encountered an internal error. Please try again."),
 		},
 	}

@@ -20,7 +20,8 @@ func service() protocol.Service {
 		},
 		Parameters: protocol.Parameters{UnsupportedCode: "InvalidConfigurationRequest", TagsCode: "TooManyTags"},
 		Words: protocol.Words{
-			BadPage: protocol.Errorf(http.StatusBadRequest, "ValidationError", "The marker is invalid: use that of the previous answer, with the same parameters."),
+			BadPage: protocol.Errorf(http.StatusBadRequest, "ValidationError",
+				"The marker is invalid: use the value from the previous response, with the same parameters."),
 		},
 	}
 }

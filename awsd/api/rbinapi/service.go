@@ -24,7 +24,8 @@ func service() protocol.Service {
 			Unsupported: func(op string) *protocol.Error {
 				return protocol.Errorf(http.StatusNotFound, "UnknownOperationException", "The operation %s is not supported.", op)
 			},
-			BadPage:  protocol.Errorf(http.StatusBadRequest, invalid, "The NextToken is not valid: use that of the previous answer, with the same parameters."),
+			BadPage: protocol.Errorf(http.StatusBadRequest, invalid,
+				"The NextToken is not valid: use the value from the previous response, with the same parameters."),
 			Internal: protocol.Errorf(http.StatusInternalServerError, "InternalServerException", "We encountered an internal error. Please try again."),
 		},
 		Parameters: protocol.Parameters{InvalidCode: invalid, MissingCode: invalid, UnsupportedCode: invalid, TagsCode: invalid},

@@ -16,7 +16,8 @@ func service() protocol.Service {
 			Unsupported: func(op string) *protocol.Error {
 				return protocol.Errorf(http.StatusBadRequest, "InvalidAction", "The operation %s is not supported.", op)
 			},
-			BadPage: protocol.Errorf(http.StatusBadRequest, "InvalidPaginationToken", "The NextToken is not valid: use that of the previous answer, with the same parameters."),
+			BadPage: protocol.Errorf(http.StatusBadRequest, "InvalidPaginationToken",
+				"The NextToken is not valid: use the value from the previous response, with the same parameters."),
 		},
 		Resource: func(last string) (kind, name string) {
 			if id, ok := strings.CutPrefix(last, "hostedzone/"); ok {

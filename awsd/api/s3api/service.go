@@ -39,8 +39,8 @@ func service() protocol.Service {
 			BadPage: &protocol.Error{Status: http.StatusBadRequest, Code: "InvalidArgument", Message: "The continuation token provided is incorrect",
 				Fields: []protocol.Field{{Name: "ArgumentName", Value: "continuation-token"}}},
 			Internal:    protocol.Errorf(http.StatusInternalServerError, "InternalError", "We encountered an internal error. Please try again."),
-			Unavailable: protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable", "No quorum of the cluster's nodes answers. Please try again."),
-			InDoubt:     protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable", "No quorum of the cluster's nodes answers. Please try again."),
+			Unavailable: protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable", "The cluster has no quorum. Please try again."),
+			InDoubt:     protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable", "The cluster has no quorum. Please try again."),
 		},
 	}
 }

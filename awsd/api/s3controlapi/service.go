@@ -17,7 +17,7 @@ func service() protocol.Service {
 				return protocol.Errorf(http.StatusNotImplemented, "NotImplemented", "%s is functionality that is not implemented.", op)
 			},
 			Internal:    protocol.Errorf(http.StatusInternalServerError, "InternalError", "We encountered an internal error. Please try again."),
-			Unavailable: protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable", "No quorum of the cluster's nodes answers. Please try again."),
+			Unavailable: protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable", "The cluster has no quorum. Please try again."),
 		},
 	}
 }

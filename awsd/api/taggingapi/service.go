@@ -16,7 +16,7 @@ func service() protocol.Service {
 			Unsupported: func(op string) *protocol.Error {
 				return protocol.Errorf(http.StatusBadRequest, "UnknownOperationException", "The operation %s is not supported.", op)
 			},
-			BadPage:  protocol.Errorf(http.StatusBadRequest, "PaginationTokenExpiredException", "The PaginationToken is not valid: begin again without one."),
+			BadPage:  protocol.Errorf(http.StatusBadRequest, "PaginationTokenExpiredException", "The PaginationToken is not valid: start again without one."),
 			Internal: protocol.Errorf(http.StatusInternalServerError, "InternalServiceException", "We encountered an internal error. Please try again."),
 		},
 		Complaints: protocol.Complaints{Members: []protocol.MemberCode{{Code: "InvalidParameterException"}}},

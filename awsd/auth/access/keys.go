@@ -55,7 +55,7 @@ func (k *Keys) Lookup(ctx context.Context, accessKeyID, token string) (secret st
 		return "", caller, ErrNoSuchKey
 	}
 	if err := k.group.ReadIndex(ctx); err != nil {
-		return "", caller, fmt.Errorf("look for access key %s: %w", accessKeyID, err)
+		return "", caller, fmt.Errorf("look up access key %s: %w", accessKeyID, err)
 	}
 	if token != "" {
 		return k.session(accessKeyID, token)
@@ -66,7 +66,7 @@ func (k *Keys) Lookup(ctx context.Context, accessKeyID, token string) (secret st
 	}
 	plain, err := k.sealer.Open(key.Secret, key.ID.SealContext())
 	if err != nil {
-		return "", principal.Caller{}, fmt.Errorf("open access key %s: %w", accessKeyID, err)
+		return "", principal.Caller{}, fmt.Errorf("decrypt access key %s: %w", accessKeyID, err)
 	}
 	return string(plain), caller, nil
 }

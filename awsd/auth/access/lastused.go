@@ -100,7 +100,8 @@ func (u *Uses) Tell(ctx context.Context) {
 		})
 	}
 	if err := u.cfg.Group.Propose(ctx, cmd); err != nil {
-		u.cfg.Log.DebugContext(ctx, "uses of keys and roles are told later", "count", len(seen), "cause", err)
+		u.cfg.Log.DebugContext(ctx, "cannot record last use of access keys and roles; will retry",
+			"count", len(seen), "cause", err)
 		u.keep(seen)
 	}
 }

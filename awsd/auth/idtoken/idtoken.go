@@ -43,19 +43,19 @@ func PublishedKeys(issuer fsm.TokenIssuer, now time.Time) []fsm.TokenKey {
 func NewKeys(random io.Reader, sealer Sealer) ([]fsm.TokenKey, error) {
 	slow, err := rsa.GenerateKey(random, rsaBits)
 	if err != nil {
-		return nil, fmt.Errorf("make a token key: %w", err)
+		return nil, fmt.Errorf("generate a token key: %w", err)
 	}
 	short, err := ecdsa.GenerateKey(elliptic.P384(), random)
 	if err != nil {
-		return nil, fmt.Errorf("make a token key: %w", err)
+		return nil, fmt.Errorf("generate a token key: %w", err)
 	}
 	first, err := tokenKey(jose.RS256, slow, sealer)
 	if err != nil {
-		return nil, fmt.Errorf("keep a token key: %w", err)
+		return nil, fmt.Errorf("store a token key: %w", err)
 	}
 	second, err := tokenKey(jose.ES384, short, sealer)
 	if err != nil {
-		return nil, fmt.Errorf("keep a token key: %w", err)
+		return nil, fmt.Errorf("store a token key: %w", err)
 	}
 	return []fsm.TokenKey{first, second}, nil
 }
@@ -83,7 +83,7 @@ func tokenKey(algorithm jose.SignatureAlgorithm, private crypto.Signer, sealer S
 func Signer(issuer fsm.TokenIssuer, algorithm string, sealer Sealer) (jose.Signer, error) {
 	at := slices.IndexFunc(issuer.Keys, func(k fsm.TokenKey) bool { return k.Algorithm == algorithm && k.Until == 0 })
 	if at < 0 {
-		return nil, fmt.Errorf("there is none for %s", algorithm)
+		return nil, fmt.Errorf("no key for %s", algorithm)
 	}
 	key := issuer.Keys[at]
 	der, err := sealer.Open(key.Secret, key.SealContext())

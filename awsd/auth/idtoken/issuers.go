@@ -70,7 +70,7 @@ func (i *Issuers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		known = false
 	}
 	if err != nil {
-		i.Log.ErrorContext(r.Context(), "issuer's document", "issuer", id, "err", err)
+		i.Log.ErrorContext(r.Context(), "issuer document", "issuer", id, "err", err)
 		http.Error(w, "try again", http.StatusInternalServerError)
 		return
 	}

@@ -177,7 +177,7 @@ func (d *dialect) operator(name string) (c condition, err error) {
 		if d.kind == Resource {
 			return c, &MalformedError{"Invalid Condition type : " + name, ""}
 		}
-		return c, d.syntax("condition operator " + quoted(name) + " is not understood")
+		return c, d.syntax("condition operator " + quoted(name) + " is not recognized")
 	}
 	return c, nil
 }

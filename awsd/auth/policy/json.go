@@ -57,7 +57,7 @@ func (d *dialect) readJSON(text []byte) (any, error) {
 		if _, trailing := dec.Token(); errors.Is(trailing, io.EOF) {
 			return value, nil
 		}
-		return nil, d.notJSON("there is more behind the document")
+		return nil, d.notJSON("unexpected data after the document")
 	}
 	if bad := (*MalformedError)(nil); errors.As(err, &bad) {
 		return nil, err

@@ -73,14 +73,14 @@ func (d *dialect) unknown(in *object, m member) error {
 	case d.kind == Trust:
 		return d.misplaced(m)
 	}
-	return d.syntax("element " + quoted(m.name) + " is not understood")
+	return d.syntax("element " + quoted(m.name) + " is not recognized")
 }
 
 // misplaced returns the error for an element that cannot be at this place of a trust policy. AWS returns only the position where
 // its value begins.
 func (d *dialect) misplaced(m member) error {
 	at := position(d.text, m.at)
-	return &MalformedError{fmt.Sprintf("Syntax error at position (%d,%d)", at.Line, at.Column), "element " + quoted(m.name) + " is not understood"}
+	return &MalformedError{fmt.Sprintf("Syntax error at position (%d,%d)", at.Line, at.Column), "element " + quoted(m.name) + " is not recognized"}
 }
 
 // notJSON returns the error for a text that is not JSON.

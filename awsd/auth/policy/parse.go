@@ -57,7 +57,7 @@ func (d *dialect) version(top map[string]any) error {
 		if d.principled() {
 			return &MalformedError{"The policy must contain a valid version string", fmt.Sprint(raw)}
 		}
-		return d.syntax(fmt.Sprintf("version %v is not known", raw))
+		return d.syntax(fmt.Sprintf("version %v is not supported", raw))
 	case d.kind == Managed && raw != version2012:
 		return &MalformedError{"Policy document must be version 2012-10-17 or greater.", ""}
 	}
@@ -240,7 +240,7 @@ func (d *dialect) oneOf(m map[string]any, name, negation string) (values []strin
 	raw, plain := m[name]
 	if other, not := m[negation]; not {
 		if plain {
-			return nil, false, d.syntax("a statement has either " + name + " or " + negation)
+			return nil, false, d.syntax("a statement must have only one of " + name + " or " + negation)
 		}
 		raw, negated = other, true
 	}

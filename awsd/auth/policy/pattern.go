@@ -44,7 +44,7 @@ func (y patternSyntax) compile(s string) (pattern, error) {
 		}
 		end := strings.IndexByte(s[i:], '}')
 		if end < 0 {
-			return pattern{}, &MalformedError{legacy, "policy variable in " + quoted(s) + " has no end"}
+			return pattern{}, &MalformedError{legacy, "policy variable in " + quoted(s) + " is not terminated"}
 		}
 		name := s[i+2 : i+end]
 		i += end
@@ -87,7 +87,7 @@ func newVariable(s string) (*variable, error) {
 	if optional {
 		fallback = strings.TrimSpace(fallback)
 		if len(fallback) < 2 || fallback[0] != '\'' || fallback[len(fallback)-1] != '\'' {
-			return nil, &MalformedError{legacy, "the default of policy variable ${" + s + "} must stand in single quotes"}
+			return nil, &MalformedError{legacy, "the default of policy variable ${" + s + "} must be enclosed in single quotes"}
 		}
 		v.fallback = fallback[1 : len(fallback)-1]
 	}

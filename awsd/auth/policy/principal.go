@@ -48,7 +48,7 @@ func (d *dialect) readPrincipals(m map[string]any, s *statement) error {
 		}
 		return nil
 	case plain && not:
-		return d.syntax("a statement has either Principal or NotPrincipal")
+		return d.syntax("a statement cannot have both Principal and NotPrincipal")
 	case not && !s.deny:
 		return &MalformedError{"Allow with NotPrincipal is not allowed.", ""}
 	case not && d.kind == Trust:

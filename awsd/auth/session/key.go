@@ -30,7 +30,7 @@ const (
 func Draw(account string, random io.Reader) (id, secret string, err error) {
 	number, err := strconv.ParseUint(account, 10, accountBits)
 	if err != nil {
-		return "", "", fmt.Errorf("draw credentials: account %q: %w", account, err)
+		return "", "", fmt.Errorf("generate credentials: account %q: %w", account, err)
 	}
 	var raw [idBytes + 30]byte
 	if _, err := io.ReadFull(random, raw[:]); err != nil {

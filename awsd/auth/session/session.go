@@ -25,7 +25,7 @@ var (
 	// ErrToken means that a text is not a session token of this cluster.
 	ErrToken = errors.New("not a session token")
 	// ErrTooLarge means that the session's policies and tags do not fit into a token.
-	ErrTooLarge = errors.New("session policies and tags do not fit a session token")
+	ErrTooLarge = errors.New("session policies and tags do not fit in a session token")
 )
 
 // Limits of a session.

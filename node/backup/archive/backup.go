@@ -33,7 +33,7 @@ const (
 // Errors of a backup that cannot be used.
 var (
 	ErrDamaged = errors.New("the backup is damaged")
-	ErrNewer   = errors.New("the backup is of a later version of hive: use that one")
+	ErrNewer   = errors.New("the backup was created by a later version of Hive: use that version")
 	ErrNone    = errors.New("there is no backup")
 )
 
@@ -146,11 +146,11 @@ func readManifest(ctx context.Context, from Store, name string) (*Manifest, erro
 		return &m, fmt.Errorf("%w (%s, %s)", ErrNewer, name, m.Version)
 	}
 	if m.Data != nil && (!dataForm.MatchString(m.Data.Dir) || m.Data.List.File != fileBlobs) {
-		return nil, fmt.Errorf("%w: %s names the directory %q", ErrDamaged, name, m.Data.Dir)
+		return nil, fmt.Errorf("%w: %s references the directory %q", ErrDamaged, name, m.Data.Dir)
 	}
 	for _, p := range m.Parts {
 		if p.File == "" || strings.ContainsAny(p.File, `/\`) {
-			return nil, fmt.Errorf("%w: %s names the file %q", ErrDamaged, name, p.File)
+			return nil, fmt.Errorf("%w: %s references the file %q", ErrDamaged, name, p.File)
 		}
 	}
 	return &m, nil

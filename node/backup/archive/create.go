@@ -68,7 +68,7 @@ func Create(ctx context.Context, to Store, o Options) (m Manifest, err error) {
 		Created: o.Created.UTC().Truncate(time.Second), Taken: o.Taken.UTC(), Recipient: o.Recipient,
 	}
 	if _, err := readManifest(ctx, to, m.Name); !errors.Is(err, ErrNone) {
-		return m, errors.Join(fmt.Errorf("there is a backup %s already: wait a second", m.Name), err)
+		return m, errors.Join(fmt.Errorf("backup %s already exists: try again in a second", m.Name), err)
 	}
 	var spooled []*spool
 	defer func() {

@@ -286,7 +286,7 @@ func (s *Sender) List(ctx context.Context, backup string) (*Data, error) {
 // Blob decrypts a blob for fn. It returns fs.ErrNotExist if the store lacks it.
 func (o *Opened) Blob(ctx context.Context, id fsm.BlobID, fn func(key [32]byte, content io.Reader) error) error {
 	if o.Data == nil {
-		return fmt.Errorf("%s has no content of objects: %w", o.Name, fs.ErrNotExist)
+		return fmt.Errorf("%s contains no object data: %w", o.Name, fs.ErrNotExist)
 	}
 	r, err := o.from.Get(ctx, blobFile(o.Data.Dir, id))
 	if err != nil {

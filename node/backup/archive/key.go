@@ -11,7 +11,7 @@ import (
 )
 
 // ErrKey means that a key is none, or opens something else.
-var ErrKey = errors.New("the key does not open this backup")
+var ErrKey = errors.New("the key does not decrypt this backup")
 
 // Key opens backups. Nobody but the operator has it: a cluster knows only the recipient, with which it writes backups.
 type Key struct{ identity *age.X25519Identity }
@@ -35,14 +35,14 @@ func ParseKey(text string) (Key, error) {
 		}
 		return Key{identity}, nil
 	}
-	return Key{}, fmt.Errorf("%w: a key is a line that begins with AGE-SECRET-KEY-1", ErrKey)
+	return Key{}, fmt.Errorf("%w: expected a line that starts with AGE-SECRET-KEY-1", ErrKey)
 }
 
 // LoadKey reads a key's file.
 func LoadKey(path string) (Key, error) {
 	raw, err := textfile.Read(path)
 	if err != nil {
-		return Key{}, fmt.Errorf("key of the backups: %w", err)
+		return Key{}, fmt.Errorf("backup key: %w", err)
 	}
 	k, err := ParseKey(string(raw))
 	if err != nil {
@@ -60,7 +60,7 @@ func (k Key) Recipient() string { return k.identity.Recipient().String() }
 // CheckRecipient refuses what backups cannot be written for.
 func CheckRecipient(text string) error {
 	if _, err := age.ParseX25519Recipient(text); err != nil {
-		return fmt.Errorf("%q is no recipient: it begins with age1, and `hive backup key` or `age-keygen -y` prints it", text)
+		return fmt.Errorf("invalid recipient %q: expected a public key starting with age1, as printed by `hive backup key` or `age-keygen -y`", text)
 	}
 	return nil
 }

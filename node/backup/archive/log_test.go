@@ -139,7 +139,7 @@ func TestAnyMomentBehindABackupIsRestored(t *testing.T) {
 		}
 	}
 	for _, seconds := range []time.Duration{-1, 6} {
-		if _, err := accountsAt(t, dir, key, began.Add(seconds*time.Second)); !errors.Is(err, ErrMoment) || !strings.Contains(err.Error(), "every moment of") {
+		if _, err := accountsAt(t, dir, key, began.Add(seconds*time.Second)); !errors.Is(err, ErrMoment) || !strings.Contains(err.Error(), "at any point in time from") {
 			t.Errorf("%d s: %v", seconds, err)
 		}
 	}

@@ -85,7 +85,7 @@ func Join(all []Range) (out []Range) {
 }
 
 // ErrMoment means that the state of a moment cannot be made again.
-var ErrMoment = errors.New("this moment cannot be restored")
+var ErrMoment = errors.New("this point in time cannot be restored")
 
 // ChooseAt returns the backup from which a moment is restored: the last one before it, or the one with a name.
 func ChooseAt(ctx context.Context, from Store, name string, to time.Time) (*Manifest, error) {
@@ -105,7 +105,8 @@ func ChooseAt(ctx context.Context, from Store, name string, to time.Time) (*Mani
 		}
 	}
 	if len(found) > 1 {
-		return nil, fmt.Errorf("%s has this moment of two clusters: name the backup %s or %s, which end with the cluster's id", from, found[1].Backup, found[0].Backup)
+		return nil, fmt.Errorf("%s has backups of two clusters for this time: "+
+			"specify backup %s or %s (the suffix is the cluster ID)", from, found[1].Backup, found[0].Backup)
 	}
 	if len(found) == 1 {
 		return readManifest(ctx, from, found[0].Backup)
@@ -115,7 +116,8 @@ func ChooseAt(ctx context.Context, from Store, name string, to time.Time) (*Mani
 
 func rangesText(all []Range) string {
 	if len(all) == 0 {
-		return "whole backups only: `hive backup list` shows them, and `hive backup schedule` has the log saved too"
+		return "full backups only: see `hive backup list`, " +
+			"and use `hive backup schedule` to enable point-in-time recovery"
 	}
 	if long := slices.DeleteFunc(slices.Clone(all), func(r Range) bool { return r.To.Sub(r.From) < time.Second }); len(long) > 0 {
 		all = long
@@ -123,7 +125,8 @@ func rangesText(all []Range) string {
 	var out []string
 	for _, r := range all {
 		const form = "2006-01-02T15:04:05.000Z07:00"
-		out = append(out, fmt.Sprintf("every moment of %s from %s to %s", r.Cluster, r.From.Add(time.Millisecond).Local().Format(form), r.To.Local().Format(form)))
+		out = append(out, fmt.Sprintf("cluster %s at any point in time from %s to %s",
+			r.Cluster, r.From.Add(time.Millisecond).Local().Format(form), r.To.Local().Format(form)))
 	}
 	return strings.Join(out, ", and ")
 }

@@ -74,7 +74,7 @@ func Open(ctx context.Context, from Store, name string, key Key) (*Opened, error
 		return nil, err
 	}
 	if !slices.Equal(have.Parts, o.Parts[:len(o.Parts)-1]) {
-		return nil, fmt.Errorf("%w: the manifest of %s is not that of its files", ErrDamaged, o.Name)
+		return nil, fmt.Errorf("%w: the manifest of %s does not match its files", ErrDamaged, o.Name)
 	}
 	o.SealKey = have.SealKey
 	return o, nil
@@ -100,7 +100,7 @@ func (o *Opened) Load(ctx context.Context, p Part, into *fsm.Machine) error {
 	return o.State(ctx, p, func(r io.Reader) error {
 		index, err := fsm.ReadCopy(into, r)
 		if err == nil && index != p.Index {
-			err = fmt.Errorf("%w: the state is of entry %d, not of %d", ErrDamaged, index, p.Index)
+			err = fmt.Errorf("%w: the state is at entry %d, expected %d", ErrDamaged, index, p.Index)
 		}
 		return err
 	})
@@ -111,7 +111,7 @@ func (o *Opened) read(ctx context.Context, p Part, fn func(io.Reader) error) err
 	return o.Manifest.check(ctx, o.from, p, func(r io.Reader) error {
 		plain, err := age.Decrypt(r, o.key.identity)
 		if wrong := (*age.NoIdentityMatchError)(nil); errors.As(err, &wrong) {
-			return fmt.Errorf("%w: it was written for %s, and the key is that of %s", ErrKey, o.Recipient, o.key.Recipient())
+			return fmt.Errorf("%w: it was encrypted for %s, but the key belongs to %s", ErrKey, o.Recipient, o.key.Recipient())
 		}
 		if err != nil {
 			return err
@@ -143,7 +143,7 @@ func (m *Manifest) check(ctx context.Context, from Store, p Part, fn func(io.Rea
 		return fmt.Errorf("read %s/%s: %w", m.Name, p.File, err)
 	}
 	if size.n != p.Size || hex.EncodeToString(sum.Sum(nil)) != p.SHA256 {
-		return fmt.Errorf("%w: %s/%s has other content than when it was written", ErrDamaged, m.Name, p.File)
+		return fmt.Errorf("%w: %s/%s has changed since it was written", ErrDamaged, m.Name, p.File)
 	}
 	if failure != nil {
 		return fmt.Errorf("%s/%s: %w", m.Name, p.File, failure)

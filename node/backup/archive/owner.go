@@ -112,7 +112,8 @@ func (who Claimant) claim(ctx context.Context, at Store) (claim, error) {
 	case slices.Contains(writers, who.Cluster):
 		next = legacy
 	default:
-		return claim{}, fmt.Errorf("%w (%s): choose another one than %s, or use --take-over if that cluster is gone",
+		return claim{}, fmt.Errorf("%w (%s): choose a location other than %s, "+
+			"or use --take-over if that cluster is gone",
 			ErrOtherOwner, writers[len(writers)-1], at)
 	}
 	err = at.Put(ctx, next.file(), strings.NewReader("\n"), 1)
@@ -125,7 +126,7 @@ func (who Claimant) claim(ctx context.Context, at Store) (claim, error) {
 }
 
 func unmounted(at Store) error {
-	return fmt.Errorf("%w: mount %s, or use --take-over if it is empty on purpose", ErrUnmounted, at)
+	return fmt.Errorf("%w: mount %s, or use --take-over if it is intentionally empty", ErrUnmounted, at)
 }
 
 // clustersOf returns the clusters that have written backups, in the order of their first.
@@ -203,7 +204,7 @@ func (o *owned) Delete(ctx context.Context, name string) error {
 }
 
 // ErrAmbiguous means that a backup must be named, because the default may be that of a restore drill.
-var ErrAmbiguous = errors.New("the place has backups of several clusters")
+var ErrAmbiguous = errors.New("the backup location contains backups of multiple clusters")
 
 // CheckDefault returns ErrAmbiguous unless a backup may be restored without being named: it is of the only cluster
 // with backups at the place, or of one that has owned the place.
@@ -223,7 +224,8 @@ func CheckDefault(ctx context.Context, from Store, m *Manifest) error {
 	for _, b := range all {
 		newest[slices.IndexFunc(clusters, b.of)] = b.Name
 	}
-	return fmt.Errorf("%w, and one may be a drill: name the backup to restore. The newest of each cluster are %s",
+	return fmt.Errorf("%w, and one may be from a recovery drill: specify the backup to restore. "+
+		"The latest backups per cluster are %s",
 		ErrAmbiguous, strings.Join(newest, ", "))
 }
 

@@ -28,7 +28,7 @@ func At(p fsm.BackupPlace, secret string) (Store, error) {
 	if p.CA != "" {
 		roots := x509.NewCertPool()
 		if !roots.AppendCertsFromPEM([]byte(p.CA)) {
-			return nil, errors.New("the CA of the place for backups is no certificate")
+			return nil, errors.New("the CA of the backup location is not a valid certificate")
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	}

@@ -88,10 +88,10 @@ func readSegment(ctx context.Context, from Store, name string, key Key, wanted f
 		return fmt.Errorf("read %s: %w", name, err)
 	}
 	if size.n != head.Size || hex.EncodeToString(sum.Sum(nil)) != head.SHA256 {
-		return fmt.Errorf("%w: %s has other content than when it was written", ErrDamaged, name)
+		return fmt.Errorf("%w: %s has changed since it was written", ErrDamaged, name)
 	}
 	if wrong := (*age.NoIdentityMatchError)(nil); errors.As(failure, &wrong) {
-		failure = fmt.Errorf("%w: it was written for %s, and the key is that of %s", ErrKey, head.Recipient, key.Recipient())
+		failure = fmt.Errorf("%w: it was encrypted for %s, but the key belongs to %s", ErrKey, head.Recipient, key.Recipient())
 	}
 	if failure != nil {
 		failure = fmt.Errorf("%s: %w", name, failure)
@@ -215,13 +215,13 @@ func (r *replay) segment(ctx context.Context, from Store, name string, key Key) 
 }
 
 // errGap means that entries are missing.
-var errGap = errors.New("restore an earlier moment")
+var errGap = errors.New("restore to an earlier point in time")
 
 // gap returns errGap if entries are missing between what there is, up to an index for each group, and the segment.
 func (h *SegmentHead) gap(have map[fsm.GroupID]uint64) error {
 	for _, s := range h.Groups {
 		if at, ok := have[s.Group]; !ok || s.After > at {
-			return fmt.Errorf("%w: the log has no entries %d to %d of group %s: %w", ErrDamaged, at+1, s.After, s.Group, errGap)
+			return fmt.Errorf("%w: the log is missing entries %d to %d of group %s: %w", ErrDamaged, at+1, s.After, s.Group, errGap)
 		}
 	}
 	return nil

@@ -71,7 +71,8 @@ func (m *Manifest) checkData(ctx context.Context, from Store) error {
 		}
 	}
 	if missing > 0 {
-		return fmt.Errorf("%w: %d of the %d blobs that %s names are missing", ErrDamaged, missing, len(ids), m.Name)
+		return fmt.Errorf("%w: %d of the %d blobs that %s references are missing",
+			ErrDamaged, missing, len(ids), m.Name)
 	}
 	return nil
 }

@@ -37,7 +37,8 @@ type Checked struct {
 // VerifyData is Verify, and also reads and decrypts every blob to which an object or a volume refers. did is told what is checked so far.
 func (o *Opened) VerifyData(ctx context.Context, did func(Part), sofar func(Checked)) (Content, Checked, error) {
 	if o.Data == nil {
-		return Content{}, Checked{}, fmt.Errorf("%s has records only, because it was made without --data", o.Name)
+		return Content{}, Checked{}, fmt.Errorf("%s contains only metadata because it was created without --data",
+			o.Name)
 	}
 	ids, err := o.list(ctx, o.from)
 	if err != nil {

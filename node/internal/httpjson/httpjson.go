@@ -70,7 +70,7 @@ func call(ctx context.Context, client *http.Client, method, url string, body io.
 func Write(w http.ResponseWriter, log *slog.Logger, out any) {
 	w.Header().Set("Content-Type", "application/json")
 	if err := json.NewEncoder(w).Encode(out); err != nil {
-		log.Debug("answer to a peer", "err", err)
+		log.Debug("cannot send response to peer", "err", err)
 	}
 }
 
@@ -79,7 +79,7 @@ func Error(w http.ResponseWriter, log *slog.Logger, status int, err error) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	if err := json.NewEncoder(w).Encode(admin.Error{Message: err.Error()}); err != nil {
-		log.Debug("admin answer", "err", err)
+		log.Debug("cannot send admin response", "err", err)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 type Value[T any] struct{ atomic.Pointer[T] }
 
 // ErrNotServing is the answer of a node whose services do not run.
-var ErrNotServing = errors.New("the services of this node do not run yet: try again in a moment")
+var ErrNotServing = errors.New("this node's services are not running yet: try again in a moment")
 
 // startTimeout is how long an operator's command waits for the services of a node that has just started.
 const startTimeout = 30 * time.Second

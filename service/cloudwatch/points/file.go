@@ -21,7 +21,7 @@ import (
 // Errors of points that cannot be kept.
 var (
 	ErrTooMany = errors.New("the account has too many metrics")
-	ErrClosed  = errors.New("the data points of metrics are not at hand, because the node begins or ends")
+	ErrClosed  = errors.New("metric data is unavailable while the node is starting or stopping")
 )
 
 // Limits of what an account can have on a node, and of the node's file.
@@ -53,7 +53,7 @@ type file struct {
 func openFile(path, origin string, clock func() time.Time, log *slog.Logger) (*file, error) {
 	if err := checkFile(path); err != nil {
 		aside := path + ".damaged"
-		log.Error("the file of metrics is damaged and was put aside; other nodes have copies of its points", "file", aside, "err", err)
+		log.Error("the metrics file is corrupt and was moved aside; other nodes have replicas of its data", "file", aside, "err", err)
 		if err := os.Rename(path, aside); err != nil {
 			return nil, err
 		}

@@ -64,7 +64,7 @@ func (s Set) encode() []byte {
 	return out
 }
 
-var errRow = errors.New("points: a row does not have its form")
+var errRow = errors.New("points: malformed row")
 
 func decodeSet(b []byte) (Set, error) {
 	number := func(i int) float64 { return math.Float64frombits(binary.BigEndian.Uint64(b[8*i:])) }

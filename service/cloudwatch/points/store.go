@@ -25,7 +25,7 @@ import (
 )
 
 // ErrOneCopy means that no second node has stored the points, so that the loss of this node would lose them.
-var ErrOneCopy = errors.New("no second node of the cluster can store the points")
+var ErrOneCopy = errors.New("no other node is available to replicate the data points")
 
 // Config is what a Store needs.
 type Config struct {
@@ -68,7 +68,7 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 	for ctx.Err() == nil {
 		if err := f.trim(expiry()); err != nil {
-			s.Log.Warn("old points of metrics cannot be removed", "err", err)
+			s.Log.Warn("cannot delete expired data points", "err", err)
 		}
 		select {
 		case <-tick.After(trimEvery):
@@ -263,8 +263,8 @@ func all[Q any](ctx context.Context, s *Store, path string, q Q, own func(*file,
 }
 
 var (
-	errSilent = errors.New("the node does not answer")
-	errOlder  = errors.New("the node has an older version, without metrics") // so it has no points either
+	errSilent = errors.New("the node is not responding")
+	errOlder  = errors.New("the node runs an older version that does not support metrics") // so it has no points either
 )
 
 const (
@@ -307,7 +307,7 @@ func (s *Store) call(ctx context.Context, node fsm.NodeID, path string, in, out 
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	out, err := s.serve(r)
 	if err != nil {
-		s.Log.Debug("a node's question about metrics", "path", r.URL.Path, "err", err)
+		s.Log.Debug("metrics request from peer failed", "path", r.URL.Path, "err", err)
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
@@ -317,7 +317,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if _, err := w.Write(answer); err != nil {
-		s.Log.Debug("an answer about metrics", "err", err)
+		s.Log.Debug("cannot send metrics response", "err", err)
 	}
 }
 
@@ -350,5 +350,5 @@ func (s *Store) serve(r *http.Request) ([]row, error) {
 		}
 		return f.names(q)
 	}
-	return nil, fmt.Errorf("no question about metrics: %s", r.URL.Path)
+	return nil, fmt.Errorf("unknown metrics request: %s", r.URL.Path)
 }

@@ -39,7 +39,7 @@ func (d *clientDoor) Check(c server.ClientAuthentication) bool {
 		return false
 	}
 	if !s.admit(live, c.GetID(), grant) {
-		s.cfg.Log.Warn("too many NATS clients of one account", "account", grant.Account, "most", MaxClientsPerTenant)
+		s.cfg.Log.Warn("too many NATS clients for one account", "account", grant.Account, "most", MaxClientsPerTenant)
 		return false
 	}
 	c.RegisterUser(&server.User{Username: grant.Account, Account: acc, Permissions: &server.Permissions{
@@ -129,7 +129,7 @@ func (s *Server) Recheck(ctx context.Context) {
 			continue
 		}
 		if err := live.DisconnectClientByID(id); err == nil {
-			s.cfg.Log.Info("NATS client ended: its account is suspended, gone, or has new credentials", "account", g.Account)
+			s.cfg.Log.Info("NATS client disconnected: its account was suspended or deleted, or its credentials were rotated", "account", g.Account)
 		}
 	}
 }

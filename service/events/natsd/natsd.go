@@ -88,7 +88,7 @@ const (
 )
 
 // ErrDown means that the server does not run at present.
-var ErrDown = errors.New("the NATS server of this node does not run")
+var ErrDown = errors.New("the NATS server on this node is not running")
 
 // Server is the NATS server of one node.
 type Server struct {
@@ -108,7 +108,7 @@ type Server struct {
 // New checks a configuration. The server starts with Run.
 func New(cfg Config) (*Server, error) {
 	if cfg.ClientTLS == nil || cfg.RouteTLS == nil {
-		return nil, errors.New("NATS server: TLS is not optional, neither for clients nor for routes")
+		return nil, errors.New("NATS server: TLS is required for clients and routes")
 	}
 	for _, addr := range []string{cfg.Listen, cfg.RouteListen} {
 		if _, _, err := hostPort(addr); err != nil {
@@ -187,7 +187,7 @@ func ready(live *server.Server, log *logger) error {
 			return err
 		}
 	}
-	return errors.New("NATS server did not begin")
+	return errors.New("NATS server did not start")
 }
 
 func (s *Server) restarting() bool {

@@ -23,7 +23,7 @@ func RouteTLS(cert func() *tls.Certificate, roots func() *x509.CertPool, member 
 }
 
 // ErrNotMember means that the certificate at the other end does not belong to a node of this cluster.
-var ErrNotMember = errors.New("the certificate at the other end is not of a member of this cluster")
+var ErrNotMember = errors.New("the peer certificate does not belong to a member of this cluster")
 
 func verifyNode(state tls.ConnectionState, roots *x509.CertPool, member func(string) bool) error {
 	if len(state.PeerCertificates) == 0 {

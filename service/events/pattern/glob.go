@@ -12,7 +12,7 @@ func parseWildcard(text, path string) ([]string, error) {
 		switch c := text[i]; c {
 		case '*':
 			if star {
-				return nil, invalid("%s: two stars in a row", name(path))
+				return nil, invalid("%s: consecutive wildcards are not allowed", name(path))
 			}
 			parts = append(parts, part.String())
 			part.Reset()
@@ -20,7 +20,7 @@ func parseWildcard(text, path string) ([]string, error) {
 			continue
 		case '\\':
 			if i+1 == len(text) || text[i+1] != '*' && text[i+1] != '\\' {
-				return nil, invalid(`%s: a backslash stands before * or \ only`, name(path))
+				return nil, invalid("%s: a backslash can escape only * or \\", name(path))
 			}
 			i++
 			part.WriteByte(text[i])
@@ -58,11 +58,11 @@ func parseGlob(text string) (*Pattern, error) {
 	for i, t := range tokens {
 		switch {
 		case t == "":
-			return nil, invalid("a glob on the subject has no empty word: %q", text)
+			return nil, invalid("a subject glob cannot contain an empty token: %q", text)
 		case strings.ContainsAny(t, " \t\n\"{}[]"):
-			return nil, invalid("%q is neither JSON nor a glob on the subject", text)
+			return nil, invalid("%q is neither JSON nor a subject glob", text)
 		case t == ">" && i < len(tokens)-1:
-			return nil, invalid("> stands at the end of a glob only: %q", text)
+			return nil, invalid("> is allowed only at the end of a glob: %q", text)
 		case t == ">":
 			tokens[i] = "?*"
 			tokens = append(tokens, "**")

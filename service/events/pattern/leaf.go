@@ -16,7 +16,7 @@ type leaf struct {
 
 func parseLeaves(values []any, path string) ([]leaf, error) {
 	if len(values) == 0 {
-		return nil, invalid("%s: an empty array takes nothing", name(path))
+		return nil, invalid("%s: empty arrays are not allowed", name(path))
 	}
 	var out []leaf
 	for _, v := range values {
@@ -33,12 +33,12 @@ func parseLeaf(value any, path string) (leaf, error) {
 	matcher, ok := value.(map[string]any)
 	if !ok {
 		if _, list := value.([]any); list {
-			return leaf{}, invalid("%s: an array in an array", name(path))
+			return leaf{}, invalid("%s: nested arrays are not allowed", name(path))
 		}
 		return leaf{match: equals(value)}, nil
 	}
 	if len(matcher) != 1 {
-		return leaf{}, invalid("%s: a matcher has exactly one name", name(path))
+		return leaf{}, invalid("%s: a matcher must have exactly one key", name(path))
 	}
 	for kind, arg := range matcher {
 		return parseMatcher(kind, arg, path)
@@ -51,7 +51,7 @@ func parseMatcher(kind string, arg any, path string) (leaf, error) {
 	case "exists":
 		want, ok := arg.(bool)
 		if !ok {
-			return leaf{}, invalid("%s: exists is true or false", name(path))
+			return leaf{}, invalid("%s: exists must be true or false", name(path))
 		}
 		return leaf{exists: want, absent: !want, match: func(any) bool { return want }}, nil
 	case "anything-but":
@@ -100,7 +100,7 @@ func parseText(kind string, arg any, path string) (func(any) bool, error) {
 	}
 	want, ok := arg.(string)
 	if !ok {
-		return nil, invalid("%s: %s takes a text", name(path), kind)
+		return nil, invalid("%s: %s requires a string", name(path), kind)
 	}
 	var test func(string) bool
 	switch kind {
@@ -117,7 +117,7 @@ func parseText(kind string, arg any, path string) (func(any) bool, error) {
 		}
 		test = func(s string) bool { return matchParts(parts, s) }
 	default:
-		return nil, invalid("%s: there is no matcher %q", name(path), kind)
+		return nil, invalid("%s: unknown matcher %q", name(path), kind)
 	}
 	return func(v any) bool {
 		s, ok := v.(string)
@@ -137,14 +137,14 @@ func parseAnythingBut(arg any, path string) (func(any) bool, error) {
 			return anyOf(listOf(of), path, func(v any) (func(any) bool, error) { return parseText(kind, v, path) })
 		}
 	case nil, bool:
-		return nil, invalid("%s: anything-but takes texts, numbers, or a matcher", name(path))
+		return nil, invalid("%s: anything-but takes strings, numbers, or a matcher", name(path))
 	}
 	return anyOf(listOf(arg), path, func(v any) (func(any) bool, error) {
 		switch v.(type) {
 		case string, json.Number:
 			return equals(v), nil
 		}
-		return nil, invalid("%s: anything-but takes texts or numbers", name(path))
+		return nil, invalid("%s: anything-but takes strings or numbers", name(path))
 	})
 }
 
@@ -157,7 +157,7 @@ func listOf(v any) []any {
 
 func anyOf(values []any, path string, parse func(any) (func(any) bool, error)) (func(any) bool, error) {
 	if len(values) == 0 {
-		return nil, invalid("%s: an empty array", name(path))
+		return nil, invalid("%s: empty arrays are not allowed", name(path))
 	}
 	var tests []func(any) bool
 	for _, v := range values {
@@ -189,7 +189,8 @@ var comparisons = map[string]func(a, b float64) bool{
 func parseNumeric(arg any, path string) (func(any) bool, error) {
 	list, ok := arg.([]any)
 	if !ok || len(list) != 2 && len(list) != 4 {
-		return nil, invalid(`%s: numeric takes a comparison and a number, once or twice: [">", 0, "<=", 5]`, name(path))
+		return nil, invalid(`%s: numeric takes one or two pairs of an operator and a number: [">", 0, "<=", 5]`,
+			name(path))
 	}
 	var tests []func(float64) bool
 	for i := 0; i < len(list); i += 2 {
@@ -197,7 +198,7 @@ func parseNumeric(arg any, path string) (func(any) bool, error) {
 		compare, known := comparisons[op]
 		number, isNumber := list[i+1].(json.Number)
 		if !known || !isNumber {
-			return nil, invalid("%s: numeric has the comparisons = < <= > >=, each with a number", name(path))
+			return nil, invalid("%s: numeric supports the operators = < <= > >=, each followed by a number", name(path))
 		}
 		bound, err := number.Float64()
 		if err != nil {
@@ -227,7 +228,7 @@ func parseCIDR(arg any, path string) (func(any) bool, error) {
 	text, _ := arg.(string)
 	prefix, err := netip.ParsePrefix(text)
 	if err != nil {
-		return nil, invalid("%s: cidr takes a range of addresses, such as 10.0.0.0/24", name(path))
+		return nil, invalid("%s: cidr takes a CIDR block, such as 10.0.0.0/24", name(path))
 	}
 	return func(v any) bool {
 		s, _ := v.(string)

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrInvalid means that a text is not a valid pattern.
-var ErrInvalid = errors.New("not an event pattern")
+var ErrInvalid = errors.New("invalid event pattern")
 
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))
@@ -104,7 +104,7 @@ func parseObject(fields map[string]any, path string, depth int) (object, error) 
 		return out, invalid("%s is empty", name(path))
 	}
 	if depth > maxDepth {
-		return out, invalid("%s is too deep", name(path))
+		return out, invalid("%s is nested too deeply", name(path))
 	}
 	for key, value := range fields {
 		at := strings.TrimPrefix(path+"."+key, ".")
@@ -148,13 +148,13 @@ func parseOr(key string, values []any, path string, depth int) ([]object, bool, 
 		return nil, false, nil
 	}
 	if len(values) < 2 {
-		return nil, false, invalid("$or needs two patterns or more")
+		return nil, false, invalid("$or requires at least two patterns")
 	}
 	var out []object
 	for _, v := range values {
 		fields, ok := v.(map[string]any)
 		if !ok {
-			return nil, false, invalid("$or takes patterns")
+			return nil, false, invalid("$or must contain only patterns")
 		}
 		o, err := parseObject(fields, path, depth+1)
 		if err != nil {

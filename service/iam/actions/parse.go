@@ -147,7 +147,7 @@ func (c *catalogue) rows(s *service, text string) error {
 		tokens := strings.Fields(line)
 		if line[0] != ' ' {
 			if len(tokens) < 3 || levels[tokens[1]] == "" {
-				return fmt.Errorf("%s, line %d: a row is an operation, a level and a need", s.name, at)
+				return fmt.Errorf("%s, line %d: expected an operation, a level and a permission", s.name, at)
 			}
 			s.rows = append(s.rows, Row{Service: s.name, Operation: tokens[0], Level: levels[tokens[1]]})
 			tokens = tokens[2:]
@@ -199,7 +199,7 @@ func (c *catalogue) need(s *service, op string, tokens []string) (Need, error) {
 	for _, t := range tokens[1:] {
 		if name, ok := strings.CutPrefix(t, "&"); ok {
 			if s.lets[name] == nil {
-				return n, fmt.Errorf("&%s stands for nothing", name)
+				return n, fmt.Errorf("&%s is undefined", name)
 			}
 			rest = append(rest, s.lets[name]...)
 			continue
@@ -270,7 +270,7 @@ func (n *Need) clause(t string) error {
 		n.text.tags = append(n.text.tags, k)
 	default:
 		if !strings.Contains(k.name, ":") {
-			return fmt.Errorf("%q is no condition key", k.name)
+			return fmt.Errorf("%q is not a condition key", k.name)
 		}
 		n.text.keys = append(n.text.keys, k)
 	}

@@ -56,7 +56,7 @@ func (b *builder) tagSource(k keyText, kind *resource) (tagSource, error) {
 	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct:
 		return s, s.ofStructs(t.Elem())
 	default:
-		return s, fmt.Errorf("%s=%s: no tags are a %s", k.name, k.value, t)
+		return s, fmt.Errorf("%s=%s: cannot read tags from a %s", k.name, k.value, t)
 	}
 	return s, nil
 }
@@ -70,7 +70,7 @@ func (s *tagSource) ofStructs(t reflect.Type) error {
 	key, ok := t.FieldByName("Key")
 	value, also := t.FieldByName("Value")
 	if !ok || !also {
-		return fmt.Errorf("%s is no tag", t)
+		return fmt.Errorf("%s is not a tag", t)
 	}
 	s.fields.key, s.fields.value = key.Index[0], value.Index[0]
 	return nil

@@ -12,7 +12,7 @@ func ID(random io.Reader, prefix string, n int) (string, error) {
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 	raw := make([]byte, n)
 	if _, err := io.ReadFull(random, raw); err != nil {
-		return "", fmt.Errorf("draw an id: %w", err)
+		return "", fmt.Errorf("generate an ID: %w", err)
 	}
 	for i, b := range raw {
 		raw[i] = alphabet[b%32]
@@ -24,7 +24,7 @@ func ID(random io.Reader, prefix string, n int) (string, error) {
 func Secret(random io.Reader) (string, error) {
 	raw := make([]byte, 30)
 	if _, err := io.ReadFull(random, raw); err != nil {
-		return "", fmt.Errorf("draw a secret: %w", err)
+		return "", fmt.Errorf("generate a secret: %w", err)
 	}
 	return base64.StdEncoding.EncodeToString(raw), nil
 }

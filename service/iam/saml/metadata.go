@@ -50,7 +50,7 @@ func ReadMetadata(document string) (Provider, error) {
 	if m.ValidUntil != "" {
 		var err error
 		if p.Until, err = time.Parse(time.RFC3339, m.ValidUntil); err != nil {
-			return Provider{}, fmt.Errorf("%w: validUntil is not a time", ErrMetadata)
+			return Provider{}, fmt.Errorf("%w: validUntil is not a valid timestamp", ErrMetadata)
 		}
 	}
 	for _, key := range m.Provider.Keys {

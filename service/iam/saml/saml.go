@@ -21,7 +21,7 @@ var (
 	// ErrSignature means that no key of the provider has made the signature, or that its form is not accepted.
 	ErrSignature = errors.New("the signature is invalid")
 	// ErrSubject means that the assertion has no bearer confirmation with a recipient and an end.
-	ErrSubject = errors.New("the subject is not confirmed as a bearer's")
+	ErrSubject = errors.New("the subject has no bearer confirmation")
 )
 
 // maxDepth is the deepest accepted nesting of elements. AttributeValue is at 6.

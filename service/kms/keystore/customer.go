@@ -17,13 +17,13 @@ import (
 const customerHead = fsm.KeyHeadSize + 4
 
 // ErrCiphertext means that a ciphertext was not made by a customer key, was altered, or has another encryption context.
-var ErrCiphertext = errors.New("the ciphertext does not open")
+var ErrCiphertext = errors.New("the ciphertext cannot be decrypted")
 
 // NewID draws the id of a customer key.
 func (s *Store) NewID() (fsm.CustomerKeyID, error) {
 	raw := make([]byte, 16)
 	if _, err := io.ReadFull(s.cfg.Rand, raw); err != nil {
-		return "", fmt.Errorf("draw the id of a key: %w", err)
+		return "", fmt.Errorf("generate a key ID: %w", err)
 	}
 	return fsm.CustomerKeyID(uuid(raw)), nil
 }
@@ -32,7 +32,7 @@ func (s *Store) NewID() (fsm.CustomerKeyID, error) {
 func (s *Store) Renew(x *fsm.CustomerKey) error {
 	key := make([]byte, seal.KeySize)
 	if _, err := io.ReadFull(s.cfg.Rand, key); err != nil {
-		return fmt.Errorf("draw a key: %w", err)
+		return fmt.Errorf("generate a key: %w", err)
 	}
 	number := uint32(1)
 	if n := len(x.Versions); n > 0 {
@@ -53,7 +53,7 @@ func (s *Store) customerBox(x *fsm.CustomerKey, number uint32) (*seal.Box, error
 	}
 	key, err := s.cfg.Sealer.Open(x.Versions[i].Sealed, fsm.CustomerKeyContext(x.ID, number))
 	if err != nil {
-		return nil, fmt.Errorf("%w: version %d of key %s does not open", ErrLost, number, x.ID)
+		return nil, fmt.Errorf("%w: version %d of key %s cannot be decrypted", ErrLost, number, x.ID)
 	}
 	return seal.New(key, s.cfg.Rand)
 }
@@ -96,7 +96,7 @@ func (s *Store) openWith(v *fsm.View, account fsm.AccountID, id fsm.CustomerKeyI
 	}
 	key, err := s.Decrypt(&x, sealed, use)
 	if errors.Is(err, ErrCiphertext) {
-		return nil, fmt.Errorf("%w: the data key of %s does not open", ErrLost, use)
+		return nil, fmt.Errorf("%w: the data key of %s cannot be decrypted", ErrLost, use)
 	}
 	return key, err
 }

@@ -22,9 +22,9 @@ var (
 	// ErrNone means that the account has no key yet. Create makes one.
 	ErrNone = errors.New("the account has no key in the key store")
 	// ErrLost means that a key is missing from the key store or does not open. What it encrypts cannot be read.
-	ErrLost = errors.New("a key of the key store is lost or damaged")
+	ErrLost = errors.New("a key in the key store is missing or corrupt")
 	// ErrDeleted means that the account has deleted a customer key. What it encrypts cannot be read, as the account wanted.
-	ErrDeleted = errors.New("the key of KMS was deleted")
+	ErrDeleted = errors.New("the KMS key was deleted")
 )
 
 // Group is the control group.
@@ -90,7 +90,7 @@ func (s *Store) Create(ctx context.Context, account fsm.AccountID) error {
 func (s *Store) Rotation(v *fsm.View, account fsm.AccountID) (fsm.Command, error) {
 	key := make([]byte, seal.KeySize+16)
 	if _, err := io.ReadFull(s.cfg.Rand, key); err != nil {
-		return nil, fmt.Errorf("draw a key: %w", err)
+		return nil, fmt.Errorf("generate a key: %w", err)
 	}
 	key, id := key[:seal.KeySize], key[seal.KeySize:]
 	d := fsm.NewDraft(v)
@@ -125,7 +125,7 @@ func (s *Store) box(ring fsm.KeyRing, account fsm.AccountID, number uint32) (*se
 	}
 	key, err := s.cfg.Sealer.Open(ring.Versions[i].Sealed, fsm.AccountKeyContext(account, number))
 	if err != nil {
-		return nil, fmt.Errorf("%w: key %d of account %s does not open", ErrLost, number, account)
+		return nil, fmt.Errorf("%w: key %d of account %s cannot be decrypted", ErrLost, number, account)
 	}
 	return seal.New(key, s.cfg.Rand)
 }
@@ -144,7 +144,7 @@ func (s *Store) NewKey(v *fsm.View, account fsm.AccountID, use string, size int)
 func (s *Store) Draw(size int) ([]byte, error) {
 	key := make([]byte, size)
 	if _, err := io.ReadFull(s.cfg.Rand, key); err != nil {
-		return nil, fmt.Errorf("draw a data key: %w", err)
+		return nil, fmt.Errorf("generate a data key: %w", err)
 	}
 	return key, nil
 }
@@ -185,7 +185,7 @@ func (s *Store) Open(v *fsm.View, account fsm.AccountID, use string, sealed []by
 	}
 	key, err := box.Open(sealed[headSize:], use)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the data key of %s does not open", ErrLost, use)
+		return nil, fmt.Errorf("%w: the data key of %s cannot be decrypted", ErrLost, use)
 	}
 	return key, nil
 }

@@ -144,7 +144,7 @@ func TestALostKeyIsNamedWithWhatNeedsIt(t *testing.T) {
 	if got := trouble(r.Store); got != "" {
 		t.Errorf("nothing is wrong: %s", got)
 	}
-	if got := trouble(r.store(2)); !strings.Contains(got, "key 1 of account 111111111111 in the key store does not open") {
+	if got := trouble(r.store(2)); !strings.Contains(got, "key 1 of account 111111111111 in the key store cannot be decrypted") {
 		t.Errorf("under another seal key: %s", got)
 	}
 	var lose fsm.Command

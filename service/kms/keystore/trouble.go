@@ -13,7 +13,8 @@ func (s *Store) Trouble(v *fsm.View) (out []string) {
 	for account, ring := range fsm.KeyRings.Scan(v, "") {
 		for _, x := range ring.Versions {
 			if _, err := s.box(ring, account, x.Number); err != nil {
-				out = append(out, fmt.Sprintf("key %d of account %s in the key store does not open", x.Number, account))
+				out = append(out, fmt.Sprintf("key %d of account %s in the key store cannot be decrypted",
+					x.Number, account))
 			}
 		}
 	}

@@ -73,7 +73,7 @@ await flow(async (v) => {
 		await p.getByLabel('User name').fill(user);
 		await p.getByLabel('Password', { exact: true }).fill('wrong');
 		await p.getByRole('button', { name: 'Sign in' }).click();
-		await p.getByText('the account, the user name or the password is wrong').waitFor();
+		await p.getByText('incorrect account, user name or password').waitFor();
 		await p.getByLabel('Password', { exact: true }).fill('First-Password-1');
 		await p.getByRole('button', { name: 'Sign in' }).click();
 		await p.getByLabel('New password').fill('Second-Password-2');
