@@ -6,7 +6,7 @@ import (
 	"hive/fsm"
 )
 
-// The bytes of all classes below the standard ones move to the cold places, if the cluster has some (cool.go). Objects of the archive classes
+// The bytes of all classes below the standard ones move to the cold places, if the cluster has some (coldstorage.go). Objects of the archive classes
 // must be restored before they can be read, as in S3 (restore.go).
 
 // storageClasses are those that an object can have. A lifecycle rule moves objects only to a class with a higher number.

@@ -7,7 +7,7 @@ import (
 )
 
 // What leaves a VPC by IPv6 takes the link to the host as well. If the guest's address is a unique local one (RFC 4193), the packet gets the
-// address of the namespace's end and then the host's. Public addresses stay; see sixpublic.go. Each of a host's namespaces has the address that belongs to its place in
+// address of the namespace's end and then the host's. Public addresses stay; see ipv6public.go. Each of a host's namespaces has the address that belongs to its place in
 // OutsideRange.
 
 // SixOutside has the IPv6 addresses of the namespaces' ends.

@@ -16,7 +16,7 @@ import (
 	"hive/vm/qemu"
 )
 
-// A running guest moves in these steps. The node that has it does them (depart.go), and asks the other one for its part (arrive.go).
+// A running guest moves in these steps. The node that has it does them (migrateout.go), and asks the other one for its part (migratein.go).
 //
 //  1. The other node starts a QEMU with the same devices, which waits. Its disks are served by the first node, its taps lead nowhere.
 //  2. QEMU copies the memory, while the guest runs on.
