@@ -220,13 +220,13 @@ func TestAnOptionThatWouldChangeWhatHiveDoesNotHaveIsRefusedByName(t *testing.T)
 	r := newRig(t)
 	ami := r.Image()
 	for want, change := range map[string]func(*sdk.RunInstancesInput){
-		"AmdSevSnp is always disabled here.": func(in *sdk.RunInstancesInput) {
+		"AmdSevSnp is always disabled in Hive.": func(in *sdk.RunInstancesInput) {
 			in.CpuOptions = &types.CpuOptionsRequest{AmdSevSnp: types.AmdSevSnpSpecificationEnabled}
 		},
 		"The parameter HibernationOptions.Configured is not supported. Omit it.": func(in *sdk.RunInstancesInput) {
 			in.HibernationOptions = &types.HibernationOptionsRequest{Configured: aws.Bool(true)}
 		},
-		"Tenancy is always default here.": func(in *sdk.RunInstancesInput) {
+		"Tenancy is always default in Hive.": func(in *sdk.RunInstancesInput) {
 			in.Placement = &types.Placement{Tenancy: types.TenancyDedicated}
 		},
 	} {
