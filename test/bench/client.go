@@ -6,6 +6,7 @@ import (
 	"crypto/hmac"
 	"crypto/md5"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -22,7 +23,8 @@ import (
 type client struct {
 	addr string
 	credentials
-	token string // session token; "" for keys without one
+	token string      // session token; "" for keys without one
+	tls   *tls.Config // nil for HTTP
 	conn  net.Conn
 	in    *bufio.Reader
 	buf   []byte
@@ -95,7 +97,11 @@ func (c *client) connect() error {
 	if c.conn != nil {
 		return nil
 	}
-	conn, err := net.DialTimeout("tcp", c.addr, 2*time.Second)
+	dial := (&net.Dialer{Timeout: 2 * time.Second}).Dial
+	if c.tls != nil {
+		dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: requestTime}, Config: c.tls}).Dial
+	}
+	conn, err := dial("tcp", c.addr)
 	if err != nil {
 		return err
 	}

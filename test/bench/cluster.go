@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -47,46 +49,53 @@ type subject struct {
 	servers      []rig.Proc
 	rows         []row
 	notes        []string
-	listed       int // number of small objects in the listing
-	turn         turn
+	listed       int           // number of small objects in the listing
+	tls          *tls.Config   // nil for HTTP
+	turn         chan struct{} // held during a row, if the subject shares the host with others
+	stop         func() error
 }
 
-// cluster forms a cluster of n nodes, measures it and prints its table. If peer is not nil, it is measured at the same time.
-func (b *bench) cluster(ctx context.Context, n int, bare bareRates, peer *subject) (err error) {
-	bin, err := filepath.Abs(b.bin)
-	if err != nil {
-		return err
+// store is one server process, with the directories of its objects' bytes and of all its data.
+type store struct {
+	addr       string
+	blobs, all []string
+}
+
+// startHive forms a cluster of n nodes in dir. Its clients use HTTPS.
+func (b *bench) startHive(ctx context.Context, bin, dir string, n int) (*subject, error) {
+	bin, err := filepath.Abs(bin)
+	if err := errors.Join(err, os.Mkdir(dir, 0o700)); err != nil {
+		return nil, err
 	}
 	begin := time.Now()
-	c, err := rig.Form(ctx, rig.Options{Bin: bin, Dir: b.dir, Nodes: n, Place: func(i int) string {
-		return filepath.Join(b.dir, fmt.Sprintf("c%dn%d", n, i+1))
-	}})
+	c, err := rig.Form(ctx, rig.Options{Bin: bin, Dir: dir, Nodes: n})
+	if err != nil {
+		return nil, err
+	}
+	s := b.subjectOf(c)
+	s.note("formed and serving in %.1f s", time.Since(begin).Seconds())
+	s.stop = func() error { return errors.Join(c.Kill(), c.RemoveTables(context.WithoutCancel(ctx))) }
+	if err := s.trust(filepath.Join(c.Nodes[0].Dir, "ca.pem")); err != nil {
+		return nil, errors.Join(err, s.stop())
+	}
+	return s, nil
+}
+
+// cluster measures a cluster of n nodes and prints its table.
+func (b *bench) cluster(ctx context.Context, n int) error {
+	s, err := b.startHive(ctx, b.bin, filepath.Join(b.dir, fmt.Sprint("c", n)), n)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, errors.New(c.Logs(5)))
-		}
-		err = errors.Join(err, c.Kill())
-	}()
-	s := b.subjectOf(c)
-	s.note("formed and serving in %.1f s", time.Since(begin).Seconds())
-	if peer == nil {
-		err = s.measureAll(ctx)
-	} else {
-		err = inTurns(ctx, s, peer)
+	if err = s.measureAll(ctx); err != nil {
+		err = errors.Join(err, errors.New(s.Logs(5)))
 	}
 	fmt.Fprintf(b.out, "\n### Cluster of %d\n\n", n)
-	if b.rows[n] = s.rows; n == 3 {
-		printRows(b.out, s.rows, bare, goals)
-	} else {
-		printRows(b.out, s.rows, bare, nil)
-	}
+	printRows(b.out, s.rows)
 	for _, note := range s.notes {
 		fmt.Fprintf(b.out, "- %s\n", note)
 	}
-	return err
+	return errors.Join(err, s.stop())
 }
 
 func (b *bench) subjectOf(c *rig.Cluster) *subject {
@@ -114,7 +123,7 @@ func (s *subject) measureAll(ctx context.Context) error {
 		run   func(context.Context) error
 		nodes int // of Hive that it needs; 0 for any store
 	}{
-		{"idle", s.idle, 1}, {"small", s.small, 0}, {"medium", s.larger(medium), 0}, {"large", s.larger(large), 0},
+		{"idle", s.idle, 0}, {"small", s.small, 0}, {"medium", s.larger(medium), 0}, {"large", s.larger(large), 0},
 		{"deletes", s.deletes, 0}, {"proposals", s.proposals, 1}, {"failovers", s.failovers, 3},
 	} {
 		if s.has(step.nodes) && (s.steps == nil || slices.Contains(s.steps, step.name)) {
@@ -161,7 +170,7 @@ func (s *subject) idle(ctx context.Context) error {
 	if err := r.memory(s.servers); err != nil {
 		return err
 	}
-	s.note("idle: %.1f %% of a processor, %d MiB of memory, all processes together", float64(after-before)/float64(idleFor)*100, r.rss>>20)
+	s.note("idle: %.1f %% of a core, %d MiB of memory, all processes together", float64(after-before)/float64(idleFor)*100, r.rss>>20)
 	return nil
 }
 
@@ -176,7 +185,7 @@ func wait(ctx context.Context, d time.Duration) error {
 
 // client returns a client of store i modulo the number of stores.
 func (s *subject) client(i int) *client {
-	return clients(1, s.stores[i%len(s.stores)].addr, s.access)[0]
+	return &client{addr: s.stores[i%len(s.stores)].addr, credentials: s.access, tls: s.tls}
 }
 
 func clients(n int, addr string, access credentials) []*client {
@@ -200,9 +209,11 @@ func (s *subject) measure(ctx context.Context, w work) (row, error) {
 	for i := range w.conc {
 		w.clients = append(w.clients, s.client(i))
 	}
-	s.turn.await()
+	if s.turn != nil {
+		s.turn <- struct{}{}
+		defer func() { <-s.turn }()
+	}
 	r, err := measure(ctx, s.servers, w)
-	s.turn.over()
 	s.rows = append(s.rows, r)
 	return r, errors.Join(err, closeClients(w.clients))
 }
@@ -287,7 +298,7 @@ func (s *subject) small(ctx context.Context) error {
 		if err := s.get(ctx, "b", conc, n, payload); err != nil {
 			return err
 		}
-		_, err := s.measure(ctx, work{op: "STAT", conc: conc, time: s.cell, requests: func(c *client, _, i int) error {
+		_, err := s.measure(ctx, work{op: "HEAD", conc: conc, time: s.cell, requests: func(c *client, _, i int) error {
 			_, err := c.do(ask{method: "HEAD", path: object("b", i*7919%n)})
 			return err
 		}})

@@ -57,7 +57,7 @@ func (b *bench) identities(ctx context.Context, n int) (err error) {
 		err = errors.Join(err, step(ctx))
 	}
 	fmt.Fprintf(b.out, "\n### IAM, cluster of %d\n\n", n)
-	printRows(b.out, s.rows, nil, nil)
+	printRows(b.out, s.rows)
 	for _, note := range s.notes {
 		fmt.Fprintf(b.out, "- %s\n", note)
 	}

@@ -25,6 +25,7 @@ type plan struct {
 	objects  int           // number in the listing
 	fill     time.Duration // time limit for writing them
 	failures int           // number of leaders to kill
+	rounds   int           // of the comparison with MinIO
 
 	blockCell time.Duration // measuring time of each row and run for block servers
 	blockRuns int           // number of runs, also inside a guest, of which the table has the median
@@ -41,34 +42,27 @@ type plan struct {
 }
 
 var (
-	full = plan{cell: 2500 * time.Millisecond, objects: 10_000, fill: 25 * time.Second, failures: 5,
+	full = plan{cell: 2500 * time.Millisecond, objects: 10_000, fill: 25 * time.Second, failures: 5, rounds: 3,
 		blockCell: 800 * time.Millisecond, blockRuns: 3, guestFio: 2 * time.Second, guestPgbench: 4 * time.Second,
 		users: 100_000, crowd: 4 * time.Minute, boots: 3, boot: 2 * time.Minute, settle: 500 * time.Millisecond}
-	quick = plan{cell: 400 * time.Millisecond, objects: 2_000, fill: 6 * time.Second, failures: 1,
+	quick = plan{cell: 400 * time.Millisecond, objects: 2_000, fill: 6 * time.Second, failures: 1, rounds: 1,
 		blockCell: 300 * time.Millisecond, blockRuns: 1, guestFio: time.Second, guestPgbench: time.Second,
 		users: 5_000, crowd: 20 * time.Second, boots: 1, settle: 200 * time.Millisecond}
 )
 
 func main() {
-	if len(os.Args) == 2 && os.Args[1] == bareCommand {
-		exit(serveBare(os.Stdout))
-	}
 	if len(os.Args) > 1 && os.Args[1] == nbdCommand {
 		exit(serveNBD(os.Args[2:]))
 	}
 	if len(os.Args) > 1 && os.Args[1] == volumeCommand {
 		exit(serveVolume(os.Args[2:], os.Stdout))
 	}
-	if len(os.Args) > 1 && os.Args[1] == relayCommand {
-		exit(serveRelay(os.Args[2:]))
-	}
-	if len(os.Args) > 1 && os.Args[1] == copyCommand {
-		exit(serveCopy(os.Args[2:], os.Stdout))
-	}
-	bin := flag.String("bin", "bin/hive", "the program")
+	bin := flag.String("bin", "bin/hive", "the binary")
+	baseline := flag.String("baseline", "", "another binary of Hive for the table objects, such as the last release")
+	minio := flag.String("minio", ".tools/minio/bin/minio", "MinIO's binary")
 	short := flag.Bool("quick", false, "less of everything")
 	nodes := flag.String("nodes", "1,3", "sizes of the clusters")
-	tables := flag.String("tables", "cluster,iam,nbd,inguest,guests", "what to measure: cluster (with the host's limits), iam, nbd, inguest, guests")
+	tables := flag.String("tables", "objects,cluster,iam,nbd,inguest,guests", "what to measure")
 	servers := regexp.MustCompile("")
 	flag.TextVar(servers, "servers", servers, "the block servers whose names match this regular expression")
 	cell := flag.Duration("cell", 0, "measuring time of each row of the table cluster; 2.5s, or 0.4s with -quick")
@@ -79,7 +73,8 @@ func main() {
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	b := bench{rows: map[int][]row{}, plan: full, bin: *bin, dir: *dir, out: os.Stdout, only: strings.Split(*tables, ","), servers: servers}
+	b := bench{plan: full, bin: *bin, baseline: *baseline, minio: *minio, dir: *dir,
+		out: os.Stdout, only: strings.Split(*tables, ","), servers: servers}
 	if *steps != "" {
 		b.steps = strings.Split(*steps, ",")
 	}
@@ -116,13 +111,13 @@ func exit(err error) {
 // bench is one run of the program.
 type bench struct {
 	plan
-	bin, dir string
-	sizes    []int
-	rows     map[int][]row  // of the table cluster, by the number of nodes
-	only     []string       // the tables to print
-	steps    []string       // of the table cluster; nil for all
-	servers  *regexp.Regexp // selects the block servers
-	out      io.Writer
+	bin, dir        string
+	baseline, minio string
+	sizes           []int
+	only            []string       // the tables to print
+	steps           []string       // of the table cluster; nil for all
+	servers         *regexp.Regexp // selects the block servers
+	out             io.Writer
 }
 
 func (b *bench) run(ctx context.Context) error {
@@ -143,11 +138,19 @@ func (b *bench) run(ctx context.Context) error {
 }
 
 func (b *bench) tables(ctx context.Context) error {
+	if os.Getenv(namespaceVariable) != "" {
+		return b.compare(ctx)
+	}
 	title, err := heading()
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(b.out, "%s\n", title)
+	if slices.Contains(b.only, "objects") {
+		if err := b.compare(ctx); err != nil {
+			return fmt.Errorf("comparison with MinIO: %w", err)
+		}
+	}
 	if slices.Contains(b.only, "nbd") {
 		if err := b.blocks(ctx); err != nil {
 			return fmt.Errorf("block servers: %w", err)
@@ -173,18 +176,11 @@ func (b *bench) tables(ctx context.Context) error {
 	if !slices.Contains(b.only, "cluster") {
 		return nil
 	}
-	bare, err := b.limits(ctx)
-	if err != nil {
+	if err := b.limits(); err != nil {
 		return fmt.Errorf("the host's limits: %w", err)
 	}
-	at := os.Getenv(peerVariable)
-	for i, n := range b.sizes {
-		if at != "" && i == len(b.sizes)-1 {
-			err = b.beside(ctx, n, bare, at)
-		} else {
-			err = b.cluster(ctx, n, bare, nil)
-		}
-		if err != nil {
+	for _, n := range b.sizes {
+		if err := b.cluster(ctx, n); err != nil {
 			return fmt.Errorf("cluster of %d: %w", n, err)
 		}
 	}

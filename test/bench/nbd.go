@@ -50,7 +50,6 @@ var (
 		{"Hive volume, 1 copy", nil, startVolume},
 		{"Hive volume, 1 copy, encrypted", nil, startEncrypted},
 		{"Hive volume, 3 copies", []string{"qemu-system-x86_64", "qemu-img", "ssh"}, startReplicated},
-		{"bare relay, 3 copies", nil, startRelay},
 		{"nbdkit memory", []string{"nbdkit"}, startNbdkitMemory},
 		{"nbdkit file", []string{"nbdkit"}, startNbdkitFile},
 		{"qemu-nbd raw", []string{"qemu-nbd"}, startQemuNBD},
