@@ -25,9 +25,6 @@ const tend = `mount -o loop "$1" "$2" && echo ready && read -r _; fsfreeze --unf
 
 func newLoopDisk(t *testing.T, mebibytes int) *loopDisk {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: mounting a file system needs root")
-	}
 	base := t.TempDir()
 	image, dir := filepath.Join(base, "image"), filepath.Join(base, "mnt")
 	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, int64(mebibytes)<<20), os.Mkdir(dir, 0o700)); err != nil {

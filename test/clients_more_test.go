@@ -17,9 +17,6 @@ func TestS3ByMoreClients(t *testing.T) {
 }
 
 func s3ByS3fs(t *testing.T, c *rig.Cluster) {
-	if os.Getuid() != 0 {
-		t.Skip("NOT RUN: mounting a bucket needs root")
-	}
 	k, dir := root(c), shortDir(t)
 	tree(t, dir+"/a")
 	awsCLI(t, c.Nodes[0], k, "s3", "mb", "s3://s3fs")

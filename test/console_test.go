@@ -25,18 +25,11 @@ const consolePool = "198.18.77.0/28"
 func TestTheWebConsoleInABrowser(t *testing.T) {
 	t.Parallel()
 	flows := []string{"pages", "objects", "access", "instances", "networks", "outage"}
-	var c *rig.Cluster
-	var l *lab
-	if os.Geteuid() == 0 {
-		l = newLab(t, 3)
-		l.uefi = l.importImage(t, l.Nodes[0], guest.Tiny(t), "tiny", "uefi")
-		_, err := hive(t, "network", "pool", "add", consolePool, "--hive-dir", l.Nodes[0].Dir)
-		must(t, err)
-		c = l.Cluster
-	} else {
-		t.Log("NOT RUN: instances in the browser need root, for taps and network namespaces")
-		c, flows = form(t, 3), []string{"pages", "objects", "access", "outage"}
-	}
+	l := newLab(t, 3)
+	l.uefi = l.importImage(t, l.Nodes[0], guest.Tiny(t), "tiny", "uefi")
+	_, err := hive(t, "network", "pool", "add", consolePool, "--hive-dir", l.Nodes[0].Dir)
+	must(t, err)
+	c := l.Cluster
 	browser, err := command(t, nil, "../node/console/browser.sh")
 	must(t, err)
 	_, err = command(t, nil, "../node/console/tests.sh")
@@ -67,9 +60,7 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 	}
 	must(t, victim.Start())
 	must(t, c.Ready(soon(t)))
-	if l != nil {
-		l.terminateAll(t)
-	}
+	l.terminateAll(t)
 }
 
 // terminateAll ends the instances of the lab's account, and waits until nothing of them and their networks is left.

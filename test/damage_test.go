@@ -174,9 +174,6 @@ func copyDir(t *testing.T, from, to string) {
 // TestAFullDiskRefusesWritesAndServesTheRest runs a cluster on small file systems.
 func TestAFullDiskRefusesWritesAndServesTheRest(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: mounting a small file system needs root")
-	}
 	const size = 192 << 20
 	disk := shortDir(t)
 	must(t, syscall.Mount("tmpfs", disk, "tmpfs", 0, fmt.Sprintf("size=%d", size)))

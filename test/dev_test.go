@@ -16,29 +16,17 @@ import (
 // alone runs a shell script in its own network namespace, where the addresses of `hive dev` are free.
 func alone(t *testing.T, env []string, script string) (string, error) {
 	t.Helper()
-	argv := []string{"unshare", "--net"}
-	if os.Geteuid() != 0 {
-		argv = []string{"unshare", "--user", "--map-root-user", "--net"}
-		if out, err := exec.Command(argv[0], append(argv[1:], "true")...).CombinedOutput(); err != nil {
-			t.Skipf("NOT RUN: neither root nor user namespaces: %s", out)
-		}
-	}
-	return command(t, env, append(argv, "bash", "-euo", "pipefail", "-c", "ip link set lo up\n"+script)...)
+	return command(t, env, "unshare", "--net", "bash", "-euo", "pipefail", "-c", "ip link set lo up\n"+script)
 }
 
-// TestTheDemo runs the script of `make demo` twice, because it can be repeated. It runs guests once. Where guests
-// cannot run, the demo must say so.
+// TestTheDemo runs the script of `make demo` twice, because it can be repeated. It runs guests once.
 func TestTheDemo(t *testing.T) {
 	t.Parallel()
 	dir := shortDir(t)
 	env := []string{"HIVE=" + program(t), "HIVE_DEV_DIR=" + dir + "/dev", "HOME=" + dir}
 	wanted := []string{"identical (", "killed node3", "pending shards: 0", "arn:aws:iam::", "=== again", "Done. The cluster keeps running.", "removed " + dir}
-	if os.Geteuid() == 0 {
-		env = append(env, "HIVE_GUEST_IMAGE="+guest.Tiny(t))
-		wanted = append(wanted, "user-data was here", " 0 failures", "hello, volume", "hello, world, from ip-", "hello, guest, from", "QEMU processes: 0")
-	} else {
-		wanted = append(wanted, "NOT SHOWN: instances")
-	}
+	env = append(env, "HIVE_GUEST_IMAGE="+guest.Tiny(t))
+	wanted = append(wanted, "user-data was here", " 0 failures", "hello, volume", "hello, world, from ip-", "hello, guest, from", "QEMU processes: 0")
 	out, err := alone(t, env, `trap '"$HIVE" dev stop --delete' EXIT
 		./demo.sh
 		echo === again

@@ -32,38 +32,64 @@ func readBlocks(dev string, n int) string {
 	return fmt.Sprintf(`dd if=%s bs=4096 skip=1 count=%d 2>/dev/null | awk '$1 != NR { print "block", NR, "has", $1; bad = 1 } END { exit bad || NR != %d }'`, dev, n, n)
 }
 
+// blockWriter runs writeBlocks in the background of a guest.
+type blockWriter struct {
+	lab       *lab
+	id, dev   string
+	processes []int // of the guest, on the host
+}
+
+func (l *lab) startWriter(t *testing.T, id, dev string) *blockWriter {
+	t.Helper()
+	l.on(t, id, "echo "+base64.StdEncoding.EncodeToString([]byte(writeBlocks(dev)))+" | base64 -d >/root/writer")
+	l.on(t, id, "setsid sh /root/writer >/tmp/synced 2>&1 </dev/null &")
+	l.waitSh(t, id, "some blocks written", "[ $(wc -l </tmp/synced) -ge 20 ]")
+	return &blockWriter{l, id, dev, guestProcesses(t, l.dir, id)}
+}
+
+func (w *blockWriter) count(t *testing.T) int {
+	t.Helper()
+	n, err := strconv.Atoi(strings.TrimSpace(w.lab.on(t, w.id, "tail -n 1 /tmp/synced")))
+	must(t, err)
+	return n
+}
+
+// progress waits until the guest has synced more blocks.
+func (w *blockWriter) progress(t *testing.T) {
+	t.Helper()
+	w.lab.booted(t, w.id)
+	w.lab.waitSh(t, w.id, "more blocks written", fmt.Sprintf("[ $(wc -l </tmp/synced) -ge %d ]", w.count(t)+20))
+}
+
+// verify stops the writer. The guest must be the same process, read all its blocks, and have seen no error.
+func (w *blockWriter) verify(t *testing.T) {
+	t.Helper()
+	l := w.lab
+	if now := guestProcesses(t, l.dir, w.id); len(now) != 1 || !slices.Equal(now, w.processes) {
+		t.Errorf("its processes were %v and are %v", w.processes, now)
+	}
+	n := w.count(t)
+	l.on(t, w.id, `kill $(ps | awk '/[s]h \/root\/writer/ { print $1 }')`)
+	l.on(t, w.id, readBlocks(w.dev, n))
+	errs := l.on(t, w.id, `grep failed /tmp/synced; dmesg | grep -iE 'i/o error|blk_update|remount'; echo x >/root/x; sync`)
+	if errs != "" {
+		t.Errorf("the guest has seen errors:\n%s", errs)
+	}
+}
+
 // daemonDies kills the daemon of a guest's node. The guest must keep running, wait for its disk, and continue when
 // the daemon is back.
 func daemonDies(t *testing.T, l *lab) {
-	dev := l.attach(t, l.spare, l.a.id, "/dev/sdf")
-	l.on(t, l.a.id, "echo "+base64.StdEncoding.EncodeToString([]byte(writeBlocks(dev)))+" | base64 -d >/root/writer")
-	l.on(t, l.a.id, "setsid sh /root/writer >/tmp/synced 2>&1 </dev/null &")
-	count := func() int {
-		n, err := strconv.Atoi(strings.TrimSpace(l.on(t, l.a.id, "tail -n 1 /tmp/synced")))
-		must(t, err)
-		return n
-	}
-	l.waitSh(t, l.a.id, "some blocks written", "[ $(wc -l </tmp/synced) -ge 20 ]")
+	writer := l.startWriter(t, l.a.id, l.attach(t, l.spare, l.a.id, "/dev/sdf"))
 	node := l.nodes(t)[l.a.id]
-	processes := guestProcesses(t, l.dir, l.a.id)
 	must(t, node.Kill())
 	if i := l.describe(t, l.a.id); i.State.Name != types.InstanceStateNameRunning {
 		t.Errorf("without the daemon it is %s", i.State.Name)
 	}
 	must(t, node.Start())
 	must(t, l.Ready(soon(t)))
-	l.booted(t, l.a.id)
-	before := count()
-	l.waitSh(t, l.a.id, "more blocks written", fmt.Sprintf("[ $(wc -l </tmp/synced) -ge %d ]", before+20))
-	if now := guestProcesses(t, l.dir, l.a.id); len(now) != 1 || !slices.Equal(now, processes) {
-		t.Errorf("its processes were %v and are %v", processes, now)
-	}
-	n := count()
-	l.on(t, l.a.id, `kill $(ps | awk '/[s]h \/root\/writer/ { print $1 }')`)
-	l.on(t, l.a.id, readBlocks(dev, n))
-	if errs := l.on(t, l.a.id, `grep failed /tmp/synced; dmesg | grep -iE 'i/o error|blk_update|remount' ; echo x >/root/x; sync`); errs != "" {
-		t.Errorf("the guest has seen errors:\n%s", errs)
-	}
+	writer.progress(t)
+	writer.verify(t)
 	l.detach(t, l.spare, l.a.id)
 }
 

@@ -114,9 +114,6 @@ func TestANodeGetsLogReplicasOnceItHasSpaceAgain(t *testing.T) {
 // newSmallLab forms a lab whose nodes, up to three, have separate small disks.
 func newSmallLab(t *testing.T, nodes int) *lab {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: guests and small disks need root")
-	}
 	l := &lab{}
 	l.Cluster = form(t, nodes, func(o *rig.Options) {
 		o.Zones = 1

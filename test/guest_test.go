@@ -84,12 +84,8 @@ func TestRealGuests(t *testing.T) {
 	}
 }
 
-// newLab needs root. Without root the test is skipped, and the end of `make test` reports it.
 func newLab(t *testing.T, nodes int, change ...func(*rig.Options)) *lab {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: guests need root, for taps and network namespaces")
-	}
 	l := &lab{}
 	l.Cluster = form(t, nodes, func(o *rig.Options) {
 		o.Zones = 2 // node1 and node3 are in zone a, node2 in zone b

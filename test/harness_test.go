@@ -49,6 +49,10 @@ var binary = sync.OnceValues(func() (string, error) {
 })
 
 func TestMain(m *testing.M) {
+	if os.Geteuid() != 0 {
+		fmt.Fprintln(os.Stderr, "the whole-system tests need root, for guests, mounts and network namespaces")
+		os.Exit(1)
+	}
 	code := m.Run()
 	if path, err := binary(); err == nil {
 		if err := os.RemoveAll(filepath.Dir(path)); err != nil {
@@ -269,7 +273,7 @@ func sh(t *testing.T, dir, script string) string {
 	t.Helper()
 	repo, err := filepath.Abs("..")
 	must(t, err)
-	out, err := command(t, []string{"REPO=" + repo, "GOFLAGS=", "HOME=" + os.Getenv("HOME")}, "bash", "-c", "set -euo pipefail; cd "+dir+"\n"+script)
+	out, err := command(t, []string{"REPO=" + repo, "HOME=" + os.Getenv("HOME")}, "bash", "-c", "set -euo pipefail; cd "+dir+"\n"+script)
 	must(t, err)
 	return out
 }

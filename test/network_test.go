@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -41,9 +40,6 @@ var networks = func() *atomic.Uint32 {
 // newNetwork needs root. Without root the test is skipped, and the end of `make test` reports it.
 func newNetwork(t *testing.T, nodes int) *network {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: network namespaces need root")
-	}
 	number := networks.Add(1) % (1 << 16)
 	w := &network{t: t, id: fmt.Sprintf("hv%04x", number), net: fmt.Sprintf("198.18.%d", number%256), n: nodes}
 	t.Cleanup(w.remove)

@@ -19,9 +19,6 @@ const dataPlaneParts = 2
 // TestTheDataPlaneWithOpenVSwitch runs the tests of net/dataplane once more, with guests that Open vSwitch connects. It leaves out those that
 // have no guests or choose a driver themselves.
 func TestTheDataPlaneWithOpenVSwitch(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: Open vSwitch needs root")
-	}
 	t.Parallel()
 	exe := filepath.Join(t.TempDir(), "dataplane.test")
 	if out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-trimpath", "-o", exe, "hive/net/dataplane").CombinedOutput(); err != nil {

@@ -3,7 +3,6 @@
 package test
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 )
@@ -27,9 +26,6 @@ func TestAnOrdealLosesNothingAcknowledged(t *testing.T) {
 // TestACombinedOrdeal runs one pair of events: a rotation of all keys during a partition. `make ordeal` runs all pairs.
 func TestACombinedOrdeal(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: guests, network namespaces and loop devices need root")
-	}
 	ordeal := filepath.Join(shortDir(t), "ordeal")
 	_, err := command(t, nil, "go", "build", "-buildvcs=false", "-o", ordeal, "hive/test/ordeal")
 	must(t, err)

@@ -21,7 +21,7 @@ import (
 // the file, and of Packer's own resources nothing is left.
 func TestPackerMakesAnImage(t *testing.T) {
 	if _, err := exec.LookPath("packer"); err != nil {
-		t.Skip("NOT RUN: packer with its amazon plugin is not installed")
+		t.Fatalf("%v: install Packer and its amazon plugin", err)
 	}
 	w := newNetwork(t, 3)
 	l := newLab(t, 3, w.options)

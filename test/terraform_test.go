@@ -4,13 +4,12 @@ package test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 )
 
-// terraformPlugins has the AWS provider on machines that cannot reach Terraform's registry.
-const terraformPlugins = "/opt/tf-plugins"
+// terraformDir is where `make clients` installs Terraform and its AWS provider.
+const terraformDir = "../.tools/terraform"
 
 // TestTerraformAutoScaling has the real Terraform create, change and destroy groups.
 func TestTerraformAutoScaling(t *testing.T) {
@@ -30,7 +29,6 @@ func TestTerraformCompute(t *testing.T) {
 // terraformedInstances is like terraformed, where instances can run.
 func terraformedInstances(t *testing.T, name string, variables ...string) {
 	t.Helper()
-	needTerraform(t)
 	l := newLab(t, 3)
 	file := filepath.Join(l.dir, "empty.raw")
 	must(t, os.WriteFile(file, emptyDisk(), 0o600))
@@ -40,7 +38,6 @@ func terraformedInstances(t *testing.T, name string, variables ...string) {
 
 // TestTerraformLifecyclePolicies has it do the same with lifecycle policies.
 func TestTerraformLifecyclePolicies(t *testing.T) {
-	needTerraform(t)
 	c := form(t, 3)
 	_, k := tenant(t, c.Nodes[0], "terraform")
 	terraformed(t, append(k.env(), "AWS_ENDPOINT_URL="+c.Nodes[1].Endpoint()), "lifecycle.tf", "keep=14", "keep=7")
@@ -48,17 +45,9 @@ func TestTerraformLifecyclePolicies(t *testing.T) {
 
 // TestTerraformRetentionRules has it do the same with rules of the recycle bin.
 func TestTerraformRetentionRules(t *testing.T) {
-	needTerraform(t)
 	c := form(t, 3)
 	_, k := tenant(t, c.Nodes[0], "terraform")
 	terraformed(t, append(k.env(), "AWS_ENDPOINT_URL="+c.Nodes[1].Endpoint()), "recyclebin.tf", "days=14", "days=7")
-}
-
-func needTerraform(t *testing.T) {
-	t.Helper()
-	if _, err := exec.LookPath("terraform"); err != nil {
-		t.Skip("NOT RUN: terraform is not installed")
-	}
 }
 
 // terraformed applies a configuration with each of the variables, and destroys it. After each change Terraform must find nothing left to do.
@@ -68,19 +57,17 @@ func terraformed(t *testing.T, env []string, name string, variables ...string) {
 	config, err := os.ReadFile("testdata/terraform/" + name)
 	must(t, err)
 	must(t, os.WriteFile(dir+"/main.tf", config, 0o600))
-	env = append(env, "TF_IN_AUTOMATION=1")
-	if _, err := os.Stat(terraformPlugins); err == nil {
-		must(t, os.WriteFile(dir+"/rc", []byte("provider_installation {\n  filesystem_mirror { path = \""+terraformPlugins+"\" }\n}\n"), 0o600))
-		env = append(env, "TF_CLI_CONFIG_FILE="+dir+"/rc")
-	}
+	env = append(env, "TF_IN_AUTOMATION=1", "CHECKPOINT_DISABLE=1")
+	installed, err := filepath.Abs(terraformDir)
+	must(t, err)
 	terraform := func(args ...string) {
 		t.Helper()
-		out, err := command(t, env, append([]string{"terraform", "-chdir=" + dir}, args...)...)
+		out, err := command(t, env, append([]string{installed + "/bin/terraform", "-chdir=" + dir}, args...)...)
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}
-	terraform("init", "-no-color")
+	terraform("init", "-no-color", "-plugin-dir="+installed+"/plugins")
 	for _, variable := range variables {
 		terraform("apply", "-no-color", "-auto-approve", "-var="+variable)
 		terraform("plan", "-no-color", "-detailed-exitcode", "-var="+variable) // a difference is an error

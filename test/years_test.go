@@ -10,8 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,40 +25,11 @@ import (
 	"hive/test/rig"
 )
 
-// firstRelease is the commit of the first release.
-const firstRelease = "173bd45"
-
-// firstProgram builds the program of the first release from the repository's history.
-func firstProgram(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	archive := exec.CommandContext(t.Context(), "sh", "-c", `git -C "$1" archive "$2" | tar x -C "$3"`, "sh", "..", firstRelease, dir)
-	if out, err := archive.CombinedOutput(); err != nil {
-		t.Fatalf("the first release is needed from the history of the repository: %v\n%s", err, out)
-	}
-	path := filepath.Join(dir, "hive-released")
-	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-trimpath", "-o", path, "./cmd/hive")
-	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the first release: %v\n%s", err, out)
-	}
-	return path
-}
-
-// copied returns another file with the same program, as an upgrade installs one.
-func copied(t *testing.T, from, to string) {
-	t.Helper()
-	raw, err := os.ReadFile(from)
-	must(t, err)
-	must(t, os.WriteFile(to+".new", raw, 0o755))
-	must(t, os.Rename(to+".new", to))
-}
-
 // TestTenNodesThroughTheirYears lets a cluster of the first release be upgraded, grow to ten nodes, be upgraded again, shrink, lose a
 // node and lose power, while clients write objects and the blocks of a volume. Whatever was acknowledged is read at the end.
 func TestTenNodesThroughTheirYears(t *testing.T) {
 	installed := filepath.Join(shortDir(t), "hive")
-	copied(t, firstProgram(t), installed)
+	install(t, release(t, "0.1.0"), installed)
 	c := form(t, 3, func(o *rig.Options) { o.Bin = installed })
 	first := c.Nodes[0].Dir
 	objects, blocks := newLoad(t, c, "years"), newBlocks(t, c)
@@ -76,7 +45,7 @@ func TestTenNodesThroughTheirYears(t *testing.T) {
 	step("three nodes of the first release")
 
 	// The first node is restarted by hand, the others by a command, because their version cannot restart itself.
-	copied(t, program(t), installed)
+	install(t, program(t), installed)
 	restart := func(n *rig.Node) {
 		t.Helper()
 		must(t, n.Stop(soon(t)))
@@ -102,7 +71,7 @@ func TestTenNodesThroughTheirYears(t *testing.T) {
 	settled(t, first, 10*time.Minute)
 	step("spread")
 
-	copied(t, program(t), installed)
+	install(t, program(t), installed)
 	mustHive(t, "upgrade", "apply", "--yes", "--hive-dir", first)
 	step("all ten restarted one by one")
 

@@ -73,9 +73,6 @@ type namespaces struct {
 
 func newNamespaces(t *testing.T) namespaces {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: network namespaces need root")
-	}
 	id := fmt.Sprintf("hvd%04x", rand.IntN(1<<16))
 	n := namespaces{t, id + "l", id + "r"}
 	t.Cleanup(func() {

@@ -90,7 +90,7 @@ func quickSteps(files []string, changed, dependent []goPackage) []step {
 	}
 	steps = append(steps, rules)
 	if own := units(changed); len(own) > 0 {
-		steps = append(steps, stage{name: "units of what changed", limit: 15 * time.Minute, args: append([]string{"-vet=off", "-timeout=10m"}, own...)})
+		steps = append(steps, stage{name: "units of what changed", limit: 15 * time.Minute, args: own})
 	}
 	if len(sources) > 0 {
 		steps = append(steps,
@@ -99,7 +99,7 @@ func quickSteps(files []string, changed, dependent []goPackage) []step {
 		)
 	}
 	if others := units(dependent); len(others) > 0 {
-		steps = append(steps, stage{name: "units that depend on it", limit: 25 * time.Minute, args: append([]string{"-vet=off", "-timeout=10m"}, others...)})
+		steps = append(steps, stage{name: "units that depend on it", limit: 25 * time.Minute, args: others})
 	}
 	return steps
 }
@@ -113,7 +113,7 @@ type check struct {
 func (c check) run(ctx context.Context, scratch *scratch, total *tally) error {
 	start := time.Now()
 	cmd := exec.CommandContext(ctx, c.argv[0], c.argv[1:]...)
-	cmd.Env = append(scratch.environ(), stage{}.environ()...)
+	cmd.Env = scratch.environ()
 	out, err := cmd.CombinedOutput()
 	if err != nil || c.argv[0] == "gofmt" && len(out) > 0 {
 		total.fail(c.name, slices.Collect(strings.Lines(string(out))))

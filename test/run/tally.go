@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -74,7 +73,7 @@ func (t *tally) summary(w io.Writer) {
 		fmt.Fprintf(w, "%7.1fs %s\n", s.seconds, s.name)
 	}
 	if len(t.skipped) > 0 {
-		fmt.Fprintf(w, "\n!!! %d skipped, so what they prove is unproved here:\n  %s\n", len(t.skipped), strings.Join(t.skipped, "\n  "))
+		fmt.Fprintf(w, "\n!!! %d skipped:\n  %s\n", len(t.skipped), strings.Join(t.skipped, "\n  "))
 	}
 	if len(t.failed) > 0 {
 		fmt.Fprint(w, "\n!!! failed:\n")
@@ -89,8 +88,9 @@ func (t *tally) summary(w io.Writer) {
 func execute(ctx context.Context, s stage, scratch *scratch, total *tally) error {
 	ctx, cancel := context.WithTimeout(ctx, s.limit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json"}, s.args...)...)
-	cmd.Env = append(scratch.environ(), s.environ()...)
+	// A test that hangs prints its stacks before the stage's limit. The lint runs go vet.
+	cmd := s.command(ctx, append([]string{"test", "-json", "-vet=off", fmt.Sprint("-timeout=", s.limit*4/5)}, s.args...)...)
+	cmd.Env = append(cmd.Env, "TMPDIR="+scratch.dir)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = 20 * time.Second

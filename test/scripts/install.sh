@@ -30,7 +30,7 @@ guest_tools() {
 # guests lists the packages for running guests. Guests need root (taps and network namespaces), so other users run without them.
 guests() {
   if [ "$(id -u)" -ne 0 ]; then
-    echo "Not root: make $target goes without guests, and installs nothing for them."
+    echo "Not root: make $target runs no guests, and installs nothing for them."
     return
   fi
   guest_tools
@@ -53,6 +53,7 @@ guests() {
 
 need 'command -v go' golang-go
 need 'test -s /etc/ssl/certs/ca-certificates.crt' ca-certificates
+[ "$target" != test ] || [ "$(id -u)" -eq 0 ] || target=lint # without root only the unit tests run
 case $target in
   lint)
     need 'command -v node && command -v npm' nodejs npm # the web console
@@ -71,6 +72,8 @@ case $target in
     guests
     ;;
   bench) # without root it leaves out what is not there, and says so
+    need 'command -v ip' iproute2
+    test/scripts/conda.sh minio minio-server
     guests
     if [ "$(id -u)" -eq 0 ]; then
       need 'command -v fio' fio
@@ -98,7 +101,7 @@ case $target in
     need '/usr/bin/python3 -c "import nbd"' python3-libnbd
     need 'command -v qemu-img && command -v qemu-io' qemu-utils
     need 'command -v fio' fio
-    [ "$(id -u)" -ne 0 ] || need 'ls /usr/lib/postgresql/*/bin/postgres' postgresql # tests start their own; its service is not used
+    need 'ls /usr/lib/postgresql/*/bin/postgres' postgresql # tests start their own; its service is not used
     need 'command -v rclone' rclone # clients of S3
     need 'command -v restic' restic
     need 'command -v s3cmd' s3cmd
@@ -114,6 +117,7 @@ case $target in
   clients)
     need 'command -v s3fs' s3fs
     need 'command -v duplicity' duplicity
+    test/scripts/conda.sh terraform terraform 'terraform-provider-aws>=6.46'
     ;;
   *)
     echo "install.sh: no such target: $target" >&2
@@ -124,12 +128,12 @@ esac
 root=()
 if ((${#packages[@]})) || [ -n "$lists" ]; then
   if ((${#packages[@]})); then
-    echo "make $target needs what these packages have: ${packages[*]}"
+    echo "make $1 needs what these packages have: ${packages[*]}"
   else
-    echo "make $target needs the lists of packages."
+    echo "make $1 needs the lists of packages."
   fi
   if ! command -v apt-get >/dev/null; then
-    echo "There is no apt-get here: install them (or what your system calls them) and run make $target again." >&2
+    echo "There is no apt-get here: install them (or what your system calls them) and run make $1 again." >&2
     exit 1
   fi
   if [ "$(id -u)" -ne 0 ]; then

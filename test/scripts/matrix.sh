@@ -17,15 +17,5 @@ node/console/node.sh
 [ "${1:-}" != javascript ] || exit 0
 
 # Distributions ship clients that are years old. These are lower bounds, so that a new machine tests current ones.
-packages=('python=3.12' 'boto3>=1.43' 'awscli>=2.34' 'pyarrow>=24')
-prefix=$PWD/.tools/matrix
-if ! cmp -s - "$prefix/.installed" <<<"${packages[*]}"; then
-  if ! command -v micromamba >/dev/null; then
-    echo 'make matrix gets boto3, the aws CLI and pyarrow from conda-forge: install micromamba and run it again.' >&2
-    exit 1
-  fi
-  rm -rf "$prefix"
-  micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}"
-  echo "${packages[*]}" >"$prefix/.installed"
-fi
-"$prefix/bin/python" -c 'import botocore, pyarrow; print("botocore", botocore.__version__, "pyarrow", pyarrow.__version__)'
+test/scripts/conda.sh matrix 'python=3.12' 'boto3>=1.43' 'awscli>=2.34' 'pyarrow>=24'
+.tools/matrix/bin/python -c 'import botocore, pyarrow; print("botocore", botocore.__version__, "pyarrow", pyarrow.__version__)'

@@ -28,9 +28,6 @@ func TestMain(m *testing.M) {
 }
 
 func TestAProgramSeesOnlyWhatItNeeds(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("NOT RUN: a jail needs root")
-	}
 	const user = 1879048195
 	dir := t.TempDir()
 	mine, others, open := filepath.Join(dir, "mine"), filepath.Join(dir, "others"), filepath.Join(dir, "open")

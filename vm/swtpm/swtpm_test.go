@@ -19,7 +19,7 @@ func switchOn(t *testing.T, dir string) (tpm *os.File, off func()) {
 	t.Helper()
 	binary, err := Find()
 	if err != nil {
-		t.Skip("NOT RUN: swtpm is not installed")
+		t.Fatal(err)
 	}
 	state, err := StateOption(dir)
 	fds, err2 := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)

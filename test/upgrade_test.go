@@ -1,0 +1,99 @@
+//go:build system && upgrade
+
+package test
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
+	"github.com/aws/aws-sdk-go-v2/service/iam"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hive/test/rig"
+)
+
+// TestARollingUpgradeFromTheLastRelease upgrades three nodes of the released binary while clients write objects and a
+// guest writes to an encrypted volume. The first two nodes are restarted by hand, so that each mix of versions serves.
+func TestARollingUpgradeFromTheLastRelease(t *testing.T) {
+	installed := filepath.Join(shortDir(t), "hive")
+	install(t, release(t, "last"), installed)
+	l := newLab(t, 3, func(o *rig.Options) { o.Bin = installed })
+	imagesAndKeys(t, l)
+	launched, err := l.via(1).RunInstances(soon(t), &ec2.RunInstancesInput{
+		ImageId: &l.old, InstanceType: types.InstanceTypeT2Nano, KeyName: aws.String("lab"),
+		MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
+		Placement: &types.Placement{AvailabilityZone: aws.String(twoNodeZone)},
+	})
+	must(t, err)
+	id := *launched.Instances[0].InstanceId
+	l.vpc = *launched.Instances[0].VpcId
+	l.running(t, id)
+	l.booted(t, id)
+	volume := l.newVolume(t, &ec2.CreateVolumeInput{Size: aws.Int32(1), Encrypted: aws.Bool(true)})
+	writer := l.startWriter(t, id, l.attach(t, volume, id, "/dev/sdf"))
+	objects := newLoad(t, l.Cluster, "upgrade")
+	objects.pause = 100 * time.Millisecond
+	objects.start(t, 3)
+
+	serves := func(step string) {
+		t.Helper()
+		must(t, l.Ready(soon(t)))
+		objects.progress(t, 40)
+		writer.progress(t)
+		nodesReadEachOthersWrites(t, l.Cluster, objects.bucket, step)
+		t.Logf("%s: %d objects and %d blocks", step, objects.count(), writer.count(t))
+	}
+	serves("released")
+	install(t, program(t), installed)
+	for _, n := range l.Nodes[:2] {
+		must(t, n.Stop(soon(t)))
+		must(t, n.Start())
+		serves("upgraded-" + n.Name)
+	}
+	mustHive(t, "upgrade", "apply", "--yes", "--hive-dir", l.Nodes[0].Dir)
+	serves("upgraded")
+	for _, n := range l.Nodes {
+		_, err := command(t, nil, "cmp", program(t), fmt.Sprintf("/proc/%d/exe", n.PID()))
+		must(t, err)
+	}
+
+	objects.stop()
+	objects.verify(t)
+	writer.verify(t)
+	l.endLast(t, id)
+}
+
+// nodesReadEachOthersWrites creates a user and an encrypted object through each node, and reads them through all nodes.
+func nodesReadEachOthersWrites(t *testing.T, c *rig.Cluster, bucket, prefix string) {
+	t.Helper()
+	for _, writer := range c.Nodes {
+		name := prefix + "-" + writer.Name
+		data := noise(name, 3<<20+1)
+		_, err := iamClient(writer, root(c)).CreateUser(soon(t), &iam.CreateUserInput{UserName: &name})
+		must(t, err)
+		_, err = s3Client(writer, root(c)).PutObject(soon(t), &s3.PutObjectInput{
+			Bucket: &bucket, Key: &name, Body: bytes.NewReader(data), ServerSideEncryption: s3types.ServerSideEncryptionAwsKms,
+		})
+		must(t, err)
+		for _, reader := range c.Nodes {
+			_, err := iamClient(reader, root(c)).GetUser(soon(t), &iam.GetUserInput{UserName: &name})
+			must(t, err)
+			out, err := s3Client(reader, root(c)).GetObject(soon(t), &s3.GetObjectInput{Bucket: &bucket, Key: &name})
+			must(t, err)
+			got, err := io.ReadAll(out.Body)
+			must(t, err)
+			must(t, out.Body.Close())
+			if !bytes.Equal(got, data) {
+				t.Errorf("%s reads other bytes than %s wrote", reader.Name, writer.Name)
+			}
+		}
+	}
+}
