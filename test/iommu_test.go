@@ -32,7 +32,7 @@ func TestDevicesGoToGuestsOfAnEmulatedHost(t *testing.T) {
 	dir := shortDir(t)
 	must(t, os.WriteFile(dir+"/init", []byte(hostInit), 0o755))
 	sh(t, dir, `mkdir -p root/bin root/sbin root/proc root/sys root/dev root/tmp root/usr/bin
-		CGO_ENABLED=0 go test -C "$REPO" -c -vet=off -tags=iommu -trimpath -ldflags="-s -w" -o "$PWD/root/usr/bin/vm.test" ./vm
+		CGO_ENABLED=0 go test -C "$REPO" -c -vet=off -tags=system,iommu -trimpath -ldflags="-s -w" -o "$PWD/root/usr/bin/vm.test" ./vm
 		qemu-img convert -O raw "`+guest.Host(t)+`" disk
 		mcopy -i disk@@1M ::/vmlinuz ::/initrd . && rm disk
 		gzip -dc initrd | cpio --quiet -i -D root bin/busybox

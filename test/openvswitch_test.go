@@ -21,7 +21,7 @@ const dataPlaneParts = 2
 func TestTheDataPlaneWithOpenVSwitch(t *testing.T) {
 	t.Parallel()
 	exe := filepath.Join(t.TempDir(), "dataplane.test")
-	if out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-trimpath", "-o", exe, "hive/net/dataplane").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-tags=system", "-vet=off", "-trimpath", "-o", exe, "hive/net/dataplane").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	run := func(args ...string) (string, error) {

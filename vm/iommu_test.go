@@ -1,4 +1,4 @@
-//go:build iommu
+//go:build system && iommu
 
 package vm
 

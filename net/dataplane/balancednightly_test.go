@@ -1,4 +1,4 @@
-//go:build nightly
+//go:build system && nightly
 
 package dataplane
 

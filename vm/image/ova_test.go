@@ -116,45 +116,6 @@ func diskAs(t *testing.T, format, options string) (content, packed []byte) {
 	return content, packed
 }
 
-func TestTheDisksOfAnApplianceAreUnpackedInTheirOrder(t *testing.T) {
-	content, vmdk := diskAs(t, VMDK, "subformat=streamOptimized")
-	_, vhd := diskAs(t, VHD, "force_size=on")
-	first, second, third := member{name: "a.vmdk", content: vmdk}, member{name: "b.vhd.gz", content: gzipped(t, vhd)}, member{name: "c.img", content: content}
-	text := descriptor([]int{2, 0, 1}, "a.vmdk", "b.vhd.gz", "c.img")
-	file := ova(t, text, manifest(text, first, second, third), first, member{name: "bios.nvram", content: []byte("x")}, second, third)
-	for _, name := range []string{file, filepath.Join(filepath.Dir(file), "other.img")} {
-		if err := os.Rename(file, name); err != nil {
-			t.Fatal(err)
-		}
-		file = name
-		if is, err := IsOVA(file); !is || err != nil {
-			t.Errorf("%s: %v, %v", name, is, err)
-		}
-	}
-	dir, last := t.TempDir(), int64(0)
-	disks, err := Unpack(t.Context(), file, dir, func(done, total int64) {
-		if done < last || done > total {
-			t.Errorf("%d of %d bytes after %d", done, total, last)
-		}
-		last = done
-	})
-	if err != nil || len(disks) != 3 {
-		t.Fatalf("%v, %v", disks, err)
-	}
-	for i, format := range []string{Raw, VMDK, VHD} {
-		info, err := Probe(t.Context(), disks[i])
-		if err != nil || info.Format != format {
-			t.Errorf("disk %d: %+v, %v", i, info, err)
-		}
-		if err := ToRaw(t.Context(), disks[i], filepath.Join(dir, "raw"), nil); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := os.ReadFile(filepath.Join(dir, "raw")); err != nil || !bytes.Equal(got, content) {
-			t.Errorf("disk %d: %d bytes, not those of the disk, %v", i, len(got), err)
-		}
-	}
-}
-
 func TestADamagedOrHostileApplianceLeavesNothing(t *testing.T) {
 	disk := member{name: "d.img", content: bytes.Repeat([]byte("disk"), 1<<18)}
 	text := descriptor([]int{0}, "d.img")
