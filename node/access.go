@@ -27,22 +27,22 @@ type identity struct {
 	needs      *actions.Needs
 }
 
-// everywhere is the control group for services that change keys and policies. A change returns only once it applies
+// appliedOnAll is the control group for services that change keys and policies. A change returns only once it applies
 // on every node.
-type everywhere struct{ hopeful }
+type appliedOnAll struct{ failFast }
 
-func (g everywhere) Propose(ctx context.Context, cmd fsm.Command) error {
-	ctx, end := g.hope.within(ctx)
+func (g appliedOnAll) Propose(ctx context.Context, cmd fsm.Command) error {
+	ctx, end := g.leaderWatch.within(ctx)
 	defer end()
 	return g.ProposeEverywhere(ctx, cmd)
 }
 
-// leased is the control group for services that read keys and policies for every request. A lease makes the local
+// leaseReads is the control group for services that read keys and policies for every request. A lease makes the local
 // state current.
-type leased struct{ *group }
+type leaseReads struct{ *group }
 
-func (g leased) ReadIndex(ctx context.Context) error {
-	ctx, end := g.hope.within(ctx)
+func (g leaseReads) ReadIndex(ctx context.Context) error {
+	ctx, end := g.leaderWatch.within(ctx)
 	defer end()
 	began := time.Now()
 	err := g.ReadLease(ctx)
@@ -53,11 +53,11 @@ func (g leased) ReadIndex(ctx context.Context) error {
 func (n *Node) newIdentity() *identity {
 	a := &identity{
 		users: iam.New(iam.Config{
-			Group: everywhere{hopeful{n.control}}, Sealer: n.box, Issuer: n.issuer, Services: n.opts.descriptions(), Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+			Group: appliedOnAll{failFast{n.control}}, Sealer: n.box, Issuer: n.issuer, Services: n.opts.descriptions(), Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		}),
 		needs:      actions.New(n.cfg.Region, n.control.View),
-		keys:       access.NewKeys(leased{n.control}, n.box, n.clock.Now),
-		authorizer: access.NewAuthorizer(leased{n.control}, n.box, n.clock.Now),
+		keys:       access.NewKeys(leaseReads{n.control}, n.box, n.clock.Now),
+		authorizer: access.NewAuthorizer(leaseReads{n.control}, n.box, n.clock.Now),
 		uses:       access.NewUses(access.UsesConfig{Group: n.control, Region: n.cfg.Region, Clock: n.clock.Now, Log: n.log}),
 	}
 	a.needs.AdmitsFlowLogs = n.admitsFlowLogs

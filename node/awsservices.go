@@ -148,7 +148,7 @@ func (p platform) bucketSizes(ctx context.Context, report func(string, string, i
 func (n *Node) awsServices(objects *s3.Service, jobs *batch.Service, compute *ec2.Service, volumes *ebs.Manager) []Service {
 	return platform{
 		env: service.Env{
-			Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Leads: n.control.IsLeader,
+			Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Leads: n.control.IsLeader,
 			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
 			Sealer: n.box, Keys: n.keys, Assume: n.who.tokens.AsService, LinkRole: n.who.users.EnsureLinkedRole,
 		},

@@ -16,7 +16,8 @@ import (
 func (d *daemon) loadIdentity() error {
 	cfg, err := d.dir.LoadConfig()
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%s is not a Hive data directory (%s is missing): run `hive init` or `hive join` first", d.opts.Dir, nodedir.FileNode)
+		return fmt.Errorf("%s is not a Hive data directory (%s is missing): run `hive init` or `hive join` first",
+			d.opts.Dir, nodedir.FileNode)
 	}
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ func (n *Node) openEC2(volumes *ebs.Manager) *ec2.Service {
 	return ec2.New(ec2.Config{
 		Witnesses: n.lease.Witness, Monotonic: time.Now,
 
-		Region: n.cfg.Region, Node: n.cfg.Node, Control: everywhere{hopeful{n.control}},
+		Region: n.cfg.Region, Node: n.cfg.Node, Control: appliedOnAll{failFast{n.control}},
 		Nodes: n.hosts, NodesChanged: n.gossip.Changed,
 		OtherZones: func() bool { return n.tuning.Load().OtherZones },
 		Storage:    volumes, Keys: n.keys, Console: n.console, Screen: n.screen,

@@ -41,7 +41,9 @@ func (e *eventBridge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, "{\"error\":%q}\n", errNoEvents.Error())
 }
 
-func (e *eventBridge) credentials(ctx context.Context, req admin.EventCredentialsRequest) (admin.EventCredentials, error) {
+func (e *eventBridge) credentials(
+	ctx context.Context, req admin.EventCredentialsRequest,
+) (admin.EventCredentials, error) {
 	b := e.now.Load()
 	if b == nil {
 		return admin.EventCredentials{}, errNoEvents
@@ -50,7 +52,7 @@ func (e *eventBridge) credentials(ctx context.Context, req admin.EventCredential
 	return admin.EventCredentials(c), err
 }
 
-// runEvents publishes events until ctx ends. The passwords of NATS follow from the seal key, so it begins again with another one.
+// runEvents publishes events until ctx ends. It restarts when the seal key changes, from which NATS passwords derive.
 func (n *Node) runEvents(ctx context.Context) error {
 	for {
 		changed := n.box.Changed()
@@ -92,11 +94,11 @@ func (n *Node) newBridge() (*events.Bridge, error) {
 	}
 	return events.New(events.Config{
 		Node: n.cfg.Node, Realm: events.Realm{Cluster: n.cfg.ClusterID, Region: n.cfg.Region}, Groups: groups,
-		Propose: n.control.Propose, Nodes: n.natsNodes, Serve: slices.Contains(n.caps(), cluster.CapNATS), Secret: secret, CA: n.identity.CA,
-		Listen: n.bindAddr(":" + NATSPort), RouteListen: n.bindAddr(":" + natsRoutePort),
-		Advertise: net.JoinHostPort(n.cfg.Advertise, NATSPort), RouteAdvertise: net.JoinHostPort(n.cfg.Advertise, natsRoutePort),
-		Certificate: n.identity.Certificate, Roots: n.identity.Roots, External: n.natsURL,
-		Clock: time.Now, Rand: rand.Reader, Log: n.log,
+		Propose: n.control.Propose, Nodes: n.natsNodes, Serve: slices.Contains(n.caps(), cluster.CapNATS),
+		Secret: secret, CA: n.identity.CA, Listen: n.bindAddr(":" + NATSPort),
+		RouteListen: n.bindAddr(":" + natsRoutePort), Advertise: net.JoinHostPort(n.cfg.Advertise, NATSPort),
+		RouteAdvertise: net.JoinHostPort(n.cfg.Advertise, natsRoutePort), Certificate: n.identity.Certificate,
+		Roots: n.identity.Roots, External: n.natsURL, Clock: time.Now, Rand: rand.Reader, Log: n.log,
 	})
 }
 

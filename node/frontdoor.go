@@ -40,7 +40,7 @@ func (n *Node) frontDoor(services []awsd.Service, logs protocol.AccessLog) *awsd
 		Region: n.cfg.Region, Keys: who.keys, Authorizer: who.authorizer, Used: who.uses.Note,
 		Pages: n.box, Clock: n.clock.Now, Log: n.log, Drain: drainTime, Audit: n.trail.Begin, Limits: n.limits,
 		Ready: n.ready, Metrics: http.HandlerFunc(n.serveMetrics), Answered: n.requests.Note, Traces: n.traces,
-		Issuers: &idtoken.Issuers{Group: leased{n.control}, Clock: n.clock.Now, Log: n.log},
+		Issuers: &idtoken.Issuers{Group: leaseReads{n.control}, Clock: n.clock.Now, Log: n.log},
 		Domains: []string{
 			"s3.localhost", "s3." + n.cfg.Advertise, "s3." + n.cfg.Name, "s3." + n.cfg.Name + ".local", "s3." + vpc.APIDomain, vpc.APIDomain,
 		},

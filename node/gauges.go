@@ -232,6 +232,6 @@ func (n *Node) tellGuests(p *metrics.Page) {
 	}
 	p.Set("hive_bgp_sessions", float64(up), "up")
 	p.Set("hive_bgp_sessions", float64(down), "down")
-	plain := slices.DeleteFunc(n.bareTroubles(), func(t admin.Trouble) bool { return t.Peer == "" })
+	plain := slices.DeleteFunc(n.encryptionTroubles(), func(t admin.Trouble) bool { return t.Peer == "" })
 	p.Set("hive_network_plain_nodes", float64(len(plain)))
 }

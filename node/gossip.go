@@ -34,12 +34,13 @@ func (n *Node) openGossip(ctx context.Context) error {
 	_, noTPM := swtpm.Find()
 	holds := disks.InitialCapacity(n.dir, n.cfg.DiskSpecs(n.dir))
 	n.gossip, err = gossip.New(gossip.Config{
-		Node: n.cfg.Node, Bind: net.JoinHostPort(n.cfg.Bind, cluster.GossipPort), Advertise: net.JoinHostPort(n.cfg.Advertise, cluster.GossipPort),
-		Keys: keys, Log: n.log,
+		Node: n.cfg.Node, Bind: net.JoinHostPort(n.cfg.Bind, cluster.GossipPort),
+		Advertise: net.JoinHostPort(n.cfg.Advertise, cluster.GossipPort), Keys: keys, Log: n.log,
 		Meta: gossip.Meta{
-			Addr: net.JoinHostPort(n.cfg.Advertise, cluster.Port), Caps: n.cfg.Caps, Version: cluster.Version, Zone: n.cfg.Zone,
-			Kinds: fsm.Vocabulary(), Level: fsm.Level, Era: n.cfg.Era, CPUs: runtime.NumCPU(), VCPUs: limits.VCPUs, Guests: limits.MemoryMiB, VXLAN: limits.VXLANPort,
-			Holds: holds, Disk: holds, Archs: archs, TPM: noTPM == nil, SecureBoot: qemu.SecureArchs(), GPUs: n.offerGPUs(),
+			Addr: net.JoinHostPort(n.cfg.Advertise, cluster.Port), Caps: n.cfg.Caps, Version: cluster.Version,
+			Zone: n.cfg.Zone, Kinds: fsm.Vocabulary(), Level: fsm.Level, Era: n.cfg.Era, CPUs: runtime.NumCPU(),
+			VCPUs: limits.VCPUs, Guests: limits.MemoryMiB, VXLAN: limits.VXLANPort, Holds: holds, Disk: holds,
+			Archs: archs, TPM: noTPM == nil, SecureBoot: qemu.SecureArchs(), GPUs: n.offerGPUs(),
 			NoGuests: n.guests.none,
 		},
 	})
@@ -61,7 +62,7 @@ func (n *Node) offerGPUs() map[string]int {
 	return counts
 }
 
-// announce changes what this node tells of itself.
+// announce changes this node's gossip metadata.
 func (n *Node) announce(change func(*gossip.Meta)) error {
 	n.announcing.Lock()
 	defer n.announcing.Unlock()

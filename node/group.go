@@ -20,8 +20,8 @@ import (
 // group is a Raft group with its name. It serves membership, operators and the blob layer.
 type group struct {
 	*raftnode.Group
-	id   fsm.GroupID
-	hope *hope
+	id          fsm.GroupID
+	leaderWatch *leaderWatch
 
 	proposals proposals
 }
@@ -48,7 +48,7 @@ func (d *daemon) openGroups() error {
 		if err != nil {
 			return err
 		}
-		d.groups = append(d.groups, &group{Group: g, id: cfg.Group, hope: newHope()})
+		d.groups = append(d.groups, &group{Group: g, id: cfg.Group, leaderWatch: newLeaderWatch()})
 		// Only the first node creates the groups. The other nodes are added to them.
 		if d.dir.Exists(nodedir.FileGenesis) {
 			if err := g.Bootstrap(context.Background()); err != nil {
@@ -75,7 +75,8 @@ func (d *daemon) groupConfig(id fsm.GroupID, class fsm.Class, boot string) raftn
 		Dial: func(ctx context.Context, node fsm.NodeID, id fsm.GroupID) (net.Conn, error) {
 			return d.port.Dial(ctx, node, protoRaft(id))
 		},
-		HTTP: d.port.Client(), Alive: d.alive, Admit: d.admitEntry, Clock: d.clock.Now, Upgraded: d.gate.KnownUpgraded, Log: d.log,
+		HTTP: d.port.Client(), Alive: d.alive, Admit: d.admitEntry, Clock: d.clock.Now, Upgraded: d.gate.KnownUpgraded,
+		Log: d.log,
 	}
 }
 

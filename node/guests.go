@@ -20,6 +20,7 @@ import (
 	"hive/node/admin"
 	"hive/node/certs"
 	"hive/node/cluster"
+	"hive/node/internal/httpjson"
 	"hive/node/internal/late"
 	"hive/node/lease"
 	"hive/node/tunnel"
@@ -169,4 +170,42 @@ func (n *Node) guestStatus(v *fsm.View) *admin.Guests {
 		out.VCPUs, out.MemoryMiB, out.Archs = self.Meta.VCPUs, self.Meta.Guests, self.Meta.Archs
 	}
 	return out
+}
+
+// moveInstance live-migrates an instance. pause is its downtime in ms.
+func (n *Node) moveInstance(
+	ctx context.Context, i fsm.Instance, to fsm.NodeCapacity, tell func(percent int),
+) (pause int64, err error) {
+	progress := func(m vm.Moving) {
+		if m.Total > 0 {
+			tell(int(100 - 100*m.Left/m.Total))
+		}
+	}
+	var done vm.Moving
+	if i.Node != n.cfg.Node {
+		done, err = vm.AskToMove(ctx, n.port.Client(), "https://"+string(i.Node), i.ID, to, progress)
+		return done.Pause, err
+	}
+	agent := n.guests.agent.Load()
+	if agent == nil {
+		return 0, errNoGuests
+	}
+	done, err = agent.Move(ctx, i.ID, to, progress)
+	return done.Pause, err
+}
+
+// lacksBaseline returns why the guests of a node cannot have a CPU baseline, or "" if they can.
+func (n *Node) lacksBaseline(ctx context.Context, node fsm.NodeID, baseline string) (reason string, err error) {
+	err = httpjson.Get(ctx, n.port.Client(), "https://"+string(node)+"/cpu-baseline/"+baseline, &reason)
+	return reason, err
+}
+
+func (n *Node) serveBaseline(w http.ResponseWriter, r *http.Request) {
+	reason := ""
+	if agent := n.guests.agent.Load(); agent != nil {
+		if err := agent.CheckBaseline(r.Context(), r.PathValue("name")); err != nil {
+			reason = err.Error()
+		}
+	}
+	httpjson.Write(w, n.log, reason)
 }

@@ -55,17 +55,20 @@ func (d *daemon) ownHealth() admin.NodeHealth {
 	if w := d.replicas.Load(); w != nil {
 		for _, t := range w.Troubles() {
 			if d.clock.Now().Sub(t.Since) > replicaPatience {
-				add(admin.Trouble{Kind: admin.TroubleReplica, Since: t.Since, Cause: string(t.Bucket) + " to " + string(t.To) + ": " + t.Cause})
+				add(admin.Trouble{
+					Kind: admin.TroubleReplica, Since: t.Since,
+					Cause: string(t.Bucket) + " to " + string(t.To) + ": " + t.Cause,
+				})
 			}
 		}
 	}
 	out.Troubles = append(out.Troubles, d.workerTroubles()...)
-	out.Troubles = append(out.Troubles, d.bareTroubles()...)
+	out.Troubles = append(out.Troubles, d.encryptionTroubles()...)
 	return out
 }
 
-// bareTroubles tells which nodes do not encrypt although the setting asks for it.
-func (n *Node) bareTroubles() (out []admin.Trouble) {
+// encryptionTroubles tells which nodes do not encrypt although the setting asks for it.
+func (n *Node) encryptionTroubles() (out []admin.Trouble) {
 	network := n.guests.network.Load()
 	if network == nil {
 		return nil
@@ -84,8 +87,9 @@ func (n *Node) bareTroubles() (out []admin.Trouble) {
 
 // volumeKinds maps the volumes' troubles to the kinds that operators see.
 var volumeKinds = map[ebs.TroubleKind]string{
-	ebs.WritesWait: admin.TroubleWritesWait, ebs.FlushesWait: admin.TroubleFlushesWait, ebs.DiskHangs: admin.TroubleDiskHangs,
-	ebs.CopyAway: admin.TroubleCopyAway, ebs.CopySilent: admin.TroubleCopyAway, ebs.CopyLost: admin.TroubleCopyLost,
+	ebs.WritesWait: admin.TroubleWritesWait, ebs.FlushesWait: admin.TroubleFlushesWait,
+	ebs.DiskHangs: admin.TroubleDiskHangs,
+	ebs.CopyAway:  admin.TroubleCopyAway, ebs.CopySilent: admin.TroubleCopyAway, ebs.CopyLost: admin.TroubleCopyLost,
 }
 
 func volumeTrouble(self fsm.NodeID, t ebs.VolumeTrouble) admin.Trouble {

@@ -9,8 +9,8 @@ import (
 	"hive/node/nodedir"
 )
 
-// keepHints updates the DNS hint files when members or accounts change.
-func (n *Node) keepHints(ctx context.Context) error {
+// writeHints updates the DNS hint files when members or accounts change.
+func (n *Node) writeHints(ctx context.Context) error {
 	return follow.Loop("hints", n.control, n.log, func(context.Context) error {
 		var hints []nodedir.Hint
 		var accounts []fsm.AccountID

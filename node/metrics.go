@@ -32,7 +32,7 @@ func (n *Node) mayScrape(ctx context.Context, given string) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, scrapeTokenWithin)
 	defer cancel()
-	return leased{n.control}.ReadIndex(ctx) == nil && n.isScrapeToken(given)
+	return leaseReads{n.control}.ReadIndex(ctx) == nil && n.isScrapeToken(given)
 }
 
 // scrapeTokenWithin is how long a node looks for a newer token.

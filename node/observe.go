@@ -36,7 +36,7 @@ func (i instruments) Observe(ctx context.Context, node fsm.NodeID, back time.Dur
 	return out
 }
 
-// LogLevel tells the level of a node's log, and changes it before if ch has one.
+// LogLevel returns a node's log level, after changing it if ch has one.
 func (i instruments) LogLevel(ctx context.Context, node fsm.NodeID, ch admin.LogLevelChange) admin.LogLevel {
 	if node == i.d.cfg.Node {
 		return i.d.logLevel.Change(ch)
@@ -74,7 +74,8 @@ func (n *Node) observeRaw(ctx context.Context, node fsm.NodeID, what string, in 
 	if err != nil {
 		return nil, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+string(node)+"/observe/"+what, bytes.NewReader(raw))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+string(node)+"/observe/"+what,
+		bytes.NewReader(raw))
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +122,7 @@ func (d *daemon) serveObserve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Files returns what a node says about itself for people who look for a fault.
+// Files returns a node's part of a support bundle.
 func (i instruments) Files(ctx context.Context, node fsm.NodeID) admin.NodeFiles {
 	if node == i.d.cfg.Node {
 		return i.d.files(ctx)

@@ -17,7 +17,7 @@ import (
 func (d *daemon) newOperators() *operator.Service {
 	return operator.New(operator.Config{
 		APIPort: cluster.APIPort, Cluster: d.cfg.ClusterID, Region: d.cfg.Region, JoinCommand: d.cfg.JoinCommand,
-		Control: patient{d.control, d.Node}, Groups: mapGroups(d.groups, func(g *group) operator.Group { return g }),
+		Control: retrying{d.control, d.Node}, Groups: mapGroups(d.groups, func(g *group) operator.Group { return g }),
 		Registry: d.registry, Sealer: d.box, CA: d.identity.CA, Keys: d.keys, KeyRing: d.rotator,
 		Nodes: peers{d}, Self: self{d}, Instruments: instruments{d},
 		Blobs: d.shards, VolumeLogs: d.logs.Status, Backups: d.backups, Recovery: d.recovery,
@@ -53,17 +53,17 @@ func (d *daemon) serveAdmin(ctx context.Context) error {
 	}))
 }
 
-// patient is the control group for operators, whose requests wait for a leader.
-type patient struct {
+// retrying is the control group for operators, whose requests wait for a leader.
+type retrying struct {
 	*group
 	n *Node
 }
 
 // Propose waits for a leader, and returns once the change applies on every node.
-func (p patient) Propose(ctx context.Context, cmd fsm.Command) error { return p.n.propose(ctx, cmd) }
+func (p retrying) Propose(ctx context.Context, cmd fsm.Command) error { return p.n.propose(ctx, cmd) }
 
 // ReadIndex fails if there is no leader for a while.
-func (p patient) ReadIndex(ctx context.Context) error {
+func (p retrying) ReadIndex(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	return p.group.ReadIndex(ctx)
@@ -76,7 +76,8 @@ type self struct{ d *daemon }
 func (s self) About() admin.Status {
 	n := s.d
 	out := admin.Status{
-		ClusterID: n.cfg.ClusterID, Region: n.cfg.Region, Node: n.cfg.Node, Version: cluster.Version, Epoch: n.tuning.Epoch(), Serving: n.serving.list(),
+		ClusterID: n.cfg.ClusterID, Region: n.cfg.Region, Node: n.cfg.Node, Version: cluster.Version,
+		Epoch: n.tuning.Epoch(), Serving: n.serving.list(),
 	}
 	if also := n.alsoAt.Load(); also != nil {
 		out.AlsoAt = *also

@@ -111,7 +111,7 @@ func (p peers) Program(ctx context.Context, node fsm.NodeID) admin.Program {
 	return out
 }
 
-// Restart has a node begin again with the installed program.
+// Restart restarts a node with its installed binary.
 func (p peers) Restart(ctx context.Context, node fsm.NodeID) error {
 	if node == p.d.cfg.Node {
 		return p.d.restarter.CheckAndRestart(ctx)

@@ -13,7 +13,7 @@ import (
 	"hive/node/tunnel"
 )
 
-// listen opens the cluster port. Connections wait until its stage runs.
+// listen opens the cluster port. Connections wait until its worker runs.
 func (n *Node) listen() error {
 	var err error
 	n.port, err = peer.Listen(net.JoinHostPort(n.cfg.Bind, cluster.Port), peer.Config{

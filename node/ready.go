@@ -16,59 +16,59 @@ import (
 // requests that wait for a leader, and rejects new ones at once. An election takes less time.
 const cutOffAfter = 5 * time.Second
 
-// hope tracks whether a group has a leader or is still expected to elect one.
-type hope struct {
+// leaderWatch tracks whether a group has a leader or is still expected to elect one.
+type leaderWatch struct {
 	mu   sync.Mutex      // guards the fields below
 	lost time.Time       // since when no leader is known; zero while there is one
 	ctx  context.Context //nolint:containedctx // cancelled when no leader is known for cutOffAfter
 	end  context.CancelFunc
 }
 
-func newHope() *hope {
-	h := &hope{}
-	h.ctx, h.end = context.WithCancel(context.Background())
-	return h
+func newLeaderWatch() *leaderWatch {
+	w := &leaderWatch{}
+	w.ctx, w.end = context.WithCancel(context.Background())
+	return w
 }
 
 // note records whether a leader is known now. It returns the time after which it must be called again, or 0 if only a
 // change of the leader matters.
-func (h *hope) note(led bool, now time.Time) time.Duration {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (w *leaderWatch) note(led bool, now time.Time) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if led {
-		h.lost = time.Time{}
-		if h.ctx.Err() != nil {
-			h.ctx, h.end = context.WithCancel(context.Background())
+		w.lost = time.Time{}
+		if w.ctx.Err() != nil {
+			w.ctx, w.end = context.WithCancel(context.Background())
 		}
 		return 0
 	}
-	if h.lost.IsZero() {
-		h.lost = now
+	if w.lost.IsZero() {
+		w.lost = now
 	}
-	left := cutOffAfter - now.Sub(h.lost)
+	left := cutOffAfter - now.Sub(w.lost)
 	if left <= 0 {
-		h.end()
+		w.end()
 	}
 	return max(left, 0)
 }
 
 // check returns an error once the group has lacked a leader for cutOffAfter.
-func (h *hope) check(now time.Time) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.ctx.Err() == nil {
+func (w *leaderWatch) check(now time.Time) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.ctx.Err() == nil {
 		return nil
 	}
-	return fmt.Errorf("no leader is known for %v: this node cannot reach a quorum", now.Sub(h.lost).Round(time.Second))
+	return fmt.Errorf("no leader is known for %v: this node cannot reach a quorum", now.Sub(w.lost).Round(time.Second))
 }
 
 // within derives a context that is also cancelled when the group has lacked a leader for cutOffAfter.
-func (h *hope) within(ctx context.Context) (context.Context, context.CancelFunc) {
-	h.mu.Lock()
-	hope := h.ctx
-	h.mu.Unlock()
+func (w *leaderWatch) within(ctx context.Context) (context.Context, context.CancelFunc) {
+	w.mu.Lock()
+	led := w.ctx
+	w.mu.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(hope, cancel)
+	stop := context.AfterFunc(led, cancel)
 	return ctx, func() { stop(); cancel() }
 }
 
@@ -78,7 +78,7 @@ func (g *group) followLeader(ctx context.Context) error {
 		changed := g.LeaderChanged()
 		_, led := g.Leader()
 		var over <-chan time.Time
-		if left := g.hope.note(led, time.Now()); left > 0 {
+		if left := g.leaderWatch.note(led, time.Now()); left > 0 {
 			over = time.After(left)
 		}
 		select {
@@ -102,25 +102,25 @@ func (n *Node) followLeaders(ctx context.Context) error {
 // ready returns an error while a group lacks a leader or the system clock is wrong.
 func (n *Node) ready() error {
 	for _, g := range n.groups {
-		if err := g.hope.check(time.Now()); err != nil {
+		if err := g.leaderWatch.check(time.Now()); err != nil {
 			return fmt.Errorf("group %s: %w", g.id, err)
 		}
 	}
 	return n.timesync.CheckSkew()
 }
 
-// hopeful is a group for services that answer requests. Its calls fail once the group has lacked a leader for
+// failFast is a group for services that answer requests. Its calls fail once the group has lacked a leader for
 // cutOffAfter. Otherwise they would wait for as long as the request allows.
-type hopeful struct{ *group }
+type failFast struct{ *group }
 
-func (g hopeful) Propose(ctx context.Context, cmd fsm.Command) error {
-	ctx, end := g.hope.within(ctx)
+func (g failFast) Propose(ctx context.Context, cmd fsm.Command) error {
+	ctx, end := g.leaderWatch.within(ctx)
 	defer end()
 	return g.group.Propose(ctx, cmd)
 }
 
-func (g hopeful) ReadIndex(ctx context.Context) error {
-	ctx, end := g.hope.within(ctx)
+func (g failFast) ReadIndex(ctx context.Context) error {
+	ctx, end := g.leaderWatch.within(ctx)
 	defer end()
 	return g.group.ReadIndex(ctx)
 }

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-func TestHopeEndsWhenALeaderIsMissingForLongerThanAnElectionTakes(t *testing.T) {
-	h, start := newHope(), time.Unix(1_700_000_000, 0)
-	waiting, end := h.within(context.Background())
+func TestRequestsFailWhenALeaderIsMissingForLongerThanAnElectionTakes(t *testing.T) {
+	w, start := newLeaderWatch(), time.Unix(1_700_000_000, 0)
+	waiting, end := w.within(context.Background())
 	defer end()
 	for _, step := range []struct {
 		led   bool
@@ -25,21 +25,21 @@ func TestHopeEndsWhenALeaderIsMissingForLongerThanAnElectionTakes(t *testing.T) 
 		{false, 12 * time.Second, 0, true},
 	} {
 		now := start.Add(step.after)
-		if left := h.note(step.led, now); left != step.left {
+		if left := w.note(step.led, now); left != step.left {
 			t.Errorf("after %v: %v are left, want %v", step.after, left, step.left)
 		}
-		if err := h.check(now); (err != nil) != step.gone {
+		if err := w.check(now); (err != nil) != step.gone {
 			t.Errorf("after %v: %v", step.after, err)
 		}
 	}
 	<-waiting.Done() // a request that began to wait while there was a leader
-	late, endLate := h.within(context.Background())
+	late, endLate := w.within(context.Background())
 	defer endLate()
 	<-late.Done()
-	h.note(true, start.Add(13*time.Second))
-	again, endAgain := h.within(context.Background())
+	w.note(true, start.Add(13*time.Second))
+	again, endAgain := w.within(context.Background())
 	defer endAgain()
-	if err := h.check(start.Add(13 * time.Second)); err != nil || again.Err() != nil {
+	if err := w.check(start.Add(13 * time.Second)); err != nil || again.Err() != nil {
 		t.Errorf("with a leader again: %v, %v", err, again.Err())
 	}
 }

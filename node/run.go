@@ -55,7 +55,7 @@ type Options struct {
 	Level           *slog.LevelVar         // of Log; nil: it cannot be changed
 	LogEnd          func() ([]byte, error) // the end of Log; nil: it is not kept
 	Ready           func()                 // called once the services run; may be nil
-	Program         string                 // the file that this process runs, for Run's ErrRestart and for guests; "" if it is not hive
+	Program         string                 // path of this binary; "" if it is not hive
 
 	// Services are served in addition to Hive's own. Tests use them.
 	Services []func(service.Env) Service
@@ -219,5 +219,5 @@ func (d *daemon) clearEvicted() error {
 	return nil
 }
 
-// ErrRestart is Run's answer when the node is to begin again, with the program that is installed by then.
+// ErrRestart means that the caller of Run should execute the installed binary.
 var ErrRestart = errors.New("the node is restarting")

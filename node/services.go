@@ -149,10 +149,10 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	var groups []shard.Index
 	var index []s3.Group
 	for _, g := range n.index {
-		groups, index = append(groups, indexGroup{g}), append(index, hopeful{g})
+		groups, index = append(groups, indexGroup{g}), append(index, failFast{g})
 	}
 	s3cfg := s3.Config{
-		Region: n.cfg.Region, Control: everywhere{hopeful{n.control}}, Index: index, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+		Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Index: index, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		MayList: n.who.mayList(), MaySee: n.who.maySee(), Agreed: n.timesync.ExpiryTime, Keys: n.keys,
 		PublicBuckets: func() bool { return n.tuning.Current().PublicBuckets },
 	}

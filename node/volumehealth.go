@@ -62,9 +62,14 @@ func (s stalledVolumes) add(out map[fsm.VolumeID]ec2.Stall, troubles []ebs.Volum
 	for _, t := range troubles {
 		switch t.Kind {
 		case ebs.WritesWait:
-			out[t.Volume] = ec2.Stall{Since: t.Since, Reason: "Writes are blocked because there is no free space. They resume automatically after data is deleted or capacity is added."}
+			out[t.Volume] = ec2.Stall{
+				Since:  t.Since,
+				Reason: "Writes are blocked because there is no free space. They resume automatically after data is deleted or capacity is added.",
+			}
 		case ebs.FlushesWait:
-			out[t.Volume] = ec2.Stall{Since: t.Since, Reason: "Writes are blocked until a quorum of the volume's log replicas is reachable."}
+			out[t.Volume] = ec2.Stall{
+				Since: t.Since, Reason: "Writes are blocked until a quorum of the volume's log replicas is reachable.",
+			}
 		case ebs.DiskHangs:
 			for _, id := range s.servedBy(t.Node) {
 				out[id] = ec2.Stall{Since: t.Since, Reason: "Writes are blocked by a disk that is not responding."}

@@ -82,7 +82,7 @@ func (d *daemon) workerTable() []worker {
 				}.Run),
 				restartable("leader-watch", d.followLeaders),
 				restartable("events", d.runEvents),
-				restartable("hints", d.keepHints),
+				restartable("hints", d.writeHints),
 				restartable("s3-access-logs", s.accessLogs.Run),
 				restartable("s3-batch", s.jobs.Run),
 				restartable("s3-inventory", d.inventories(s.objects).Run),

@@ -80,10 +80,13 @@ func (m *Manager) Register(mux *http.ServeMux) {
 	mux.HandleFunc("POST /savelog", m.servePeerFlush)
 }
 
+// CheckRecipient validates the public key for which backups are encrypted.
 func (m *Manager) CheckRecipient(recipient string) error { return archive.CheckRecipient(recipient) }
 
 // Create writes a backup from this node.
-func (m *Manager) Create(ctx context.Context, plan fsm.BackupPlan, progress func(string)) (out admin.Backup, err error) {
+func (m *Manager) Create(
+	ctx context.Context, plan fsm.BackupPlan, progress func(string),
+) (out admin.Backup, err error) {
 	if !m.saving.TryLock() {
 		return out, errors.New("a backup is already in progress on this node: wait for it to finish")
 	}
@@ -112,16 +115,17 @@ func (m *Manager) Create(ctx context.Context, plan fsm.BackupPlan, progress func
 	}
 	taken := m.cfg.Clock.Now()
 	manifest, err := archive.Create(ctx, to, archive.Options{
-		Cluster: m.cfg.Cluster, Region: m.cfg.Region, Version: cluster.Version, Recipient: plan.Recipient, SealKey: m.cfg.Sealer.Keys(),
-		States: states, Data: data, Created: created, Taken: taken, Spool: m.cfg.Spool, Progress: progress,
+		Cluster: m.cfg.Cluster, Region: m.cfg.Region, Version: cluster.Version, Recipient: plan.Recipient,
+		SealKey: m.cfg.Sealer.Keys(), States: states, Data: data, Created: created, Taken: taken, Spool: m.cfg.Spool,
+		Progress: progress,
 	})
 	if err != nil {
 		return out, err
 	}
 	m.cfg.Log.Info("backup", "name", manifest.Name, "to", to, "bytes", manifest.Size(), "held", held)
 	out = admin.Backup{
-		Name: manifest.Name, Cluster: string(manifest.Cluster), Version: manifest.Version, Created: manifest.Created, Size: manifest.Size(), Held: float64(held.Microseconds()) / 1000,
-		Late: late,
+		Name: manifest.Name, Cluster: string(manifest.Cluster), Version: manifest.Version, Created: manifest.Created,
+		Size: manifest.Size(), Held: float64(held.Microseconds()) / 1000, Late: late,
 	}
 	for _, v := range late {
 		m.cfg.Log.Warn("the backup has an earlier checkpoint of a volume", "volume", v.Volume, "cause", v.Cause)

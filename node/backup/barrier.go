@@ -13,8 +13,8 @@ import (
 	"hive/internal/supervise"
 )
 
-// Barrier keeps this node's changes back while a backup reads the states of all groups. It ends by itself, so a node that asked for it and is
-// lost stops nobody.
+// Barrier blocks this node's proposals while a backup takes its snapshot. It expires, so the loss of the requesting
+// node blocks nobody. The zero value is open.
 type Barrier struct {
 	until atomic.Pointer[chan struct{}] // nil or closed: nothing is held
 
@@ -54,8 +54,8 @@ func (b *Barrier) Wait() {
 	}
 }
 
-// raiseBarriers has all living members keep their changes back, and returns what releases them. A member that does not do so, because it is of an
-// older version or does not answer, is no failure: the states are compared anyway.
+// raiseBarriers blocks proposals on all live members. An older or unreachable member is no failure, because the states
+// are compared anyway.
 func (m *Manager) raiseBarriers(ctx context.Context) (release func()) {
 	m.broadcastBarrier(ctx, http.MethodPost)
 	return func() { m.broadcastBarrier(context.WithoutCancel(ctx), http.MethodDelete) }
@@ -107,7 +107,7 @@ func (m *Manager) sendBarrier(ctx context.Context, method string, to fsm.NodeID)
 	return errors.Join(err, resp.Body.Close())
 }
 
-// serveBarrier begins or ends a hold for another member.
+// serveBarrier raises or lowers the barrier for another member.
 func (m *Manager) serveBarrier(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodPost {
 		m.cfg.Barrier.begin()

@@ -28,9 +28,11 @@ func (savedBlobs) Gone(err error) bool {
 // saveData sends the content for the backup with a name. See archive.Options.
 type saveData func(ctx context.Context, name string) (*archive.Data, error)
 
-// sendData begins to save the content of objects and volumes. Blobs are sent before the states are read. So those that are deleted soon after
-// that moment are there too. finish sends what has come since. late are the volumes that are not saved as they are now.
-func (m *Manager) sendData(ctx context.Context, to archive.Store, plan fsm.BackupPlan, progress func(string)) (finish saveData, late []admin.LateVolume, err error) {
+// sendData starts to back up the data of objects and volumes. Blobs are sent before the snapshot, so those deleted soon
+// after it are included. finish sends the blobs added since. late lists the volumes with an outdated checkpoint.
+func (m *Manager) sendData(
+	ctx context.Context, to archive.Store, plan fsm.BackupPlan, progress func(string),
+) (finish saveData, late []admin.LateVolume, err error) {
 	store, err := m.cfg.Store.Wait(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -48,7 +50,7 @@ func (m *Manager) sendData(ctx context.Context, to archive.Store, plan fsm.Backu
 	if late, err = m.checkpointVolumes(ctx); err != nil {
 		return nil, nil, err
 	}
-	if err := sender.Send(ctx, from, progress); err != nil { // the chunks of the checkpoints, before others take their place
+	if err := sender.Send(ctx, from, progress); err != nil { // the checkpoints' chunks, before they are replaced
 		return nil, nil, err
 	}
 	return func(ctx context.Context, name string) (*archive.Data, error) {
@@ -62,8 +64,7 @@ func (m *Manager) sendData(ctx context.Context, to archive.Store, plan fsm.Backu
 // checkpointTimeout is how long a backup waits for the checkpoints of all volumes.
 const checkpointTimeout = 10 * time.Minute
 
-// checkpointVolumes has all nodes write checkpoints of the volumes that they have open. It returns the volumes of which the backup has only an
-// earlier checkpoint.
+// checkpointVolumes checkpoints all open volumes. It returns those for which only an earlier checkpoint exists.
 func (m *Manager) checkpointVolumes(ctx context.Context) (late []admin.LateVolume, err error) {
 	volumes, err := m.cfg.Volumes.Wait(ctx)
 	if err != nil {
@@ -104,7 +105,9 @@ func (m *Manager) checkpointVolumes(ctx context.Context) (late []admin.LateVolum
 	return late, nil
 }
 
-func (m *Manager) checkpointVolumesOn(ctx context.Context, volumes *ebs.Manager, node fsm.NodeID, ids []fsm.VolumeID) ([]ebs.Unsaved, error) {
+func (m *Manager) checkpointVolumesOn(
+	ctx context.Context, volumes *ebs.Manager, node fsm.NodeID, ids []fsm.VolumeID,
+) ([]ebs.Unsaved, error) {
 	if node == "" {
 		return nil, errors.New("no node has it open yet, and its log has not been checkpointed")
 	}

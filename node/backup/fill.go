@@ -77,10 +77,10 @@ func (m *Manager) ServeLostBlobs(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// slotsTimeout is how long the nodes of a restored cluster have to take the places for objects that the old nodes had.
+// slotsTimeout is how long the nodes of a restored cluster have to take over the old nodes' shard slots.
 const slotsTimeout = time.Minute
 
-// awaitSlots returns once every place for objects has a node, so that lost blobs can be stored.
+// awaitSlots returns once every shard slot has a node, so that lost blobs can be stored.
 func (m *Manager) awaitSlots(ctx context.Context, store *shard.Store) error {
 	limit := time.After(slotsTimeout)
 	for {

@@ -43,7 +43,7 @@ func (s *logShipper) flush(ctx context.Context) error {
 // flushTimeout is how long a node waits for the log to be saved.
 const flushTimeout = time.Minute
 
-// flushLog has the leader save everything that was acknowledged before the call.
+// flushLog asks the leader to ship every entry that was acknowledged before the call.
 func (m *Manager) flushLog(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()

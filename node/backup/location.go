@@ -18,7 +18,7 @@ import (
 var errSuspended = errors.New("this cluster was restored, and the backup location belongs to the original: " +
 	"run `hive backup promote` if the original is gone, or specify another location with --to")
 
-// claimTimeout limits the wait for a place that does not answer.
+// claimTimeout limits the wait for an unresponsive backup location.
 const claimTimeout = time.Minute
 
 // Claim implements operator.Backups.
@@ -27,15 +27,19 @@ func (m *Manager) Claim(ctx context.Context, place fsm.BackupPlace, create, take
 	return err
 }
 
-// openLocation returns the plan's place for writing.
+// openLocation opens the plan's location for writing.
 func (m *Manager) openLocation(ctx context.Context, plan fsm.BackupPlan) (archive.Store, error) {
 	if plan.Suspended {
 		return nil, errSuspended
 	}
-	return m.claimLocation(ctx, plan.To, archive.Claimant{Cluster: m.cfg.Cluster, Create: !plan.HasUsed(plan.To.Directory)})
+	return m.claimLocation(ctx, plan.To, archive.Claimant{
+		Cluster: m.cfg.Cluster, Create: !plan.HasUsed(plan.To.Directory),
+	})
 }
 
-func (m *Manager) claimLocation(ctx context.Context, place fsm.BackupPlace, who archive.Claimant) (archive.Store, error) {
+func (m *Manager) claimLocation(
+	ctx context.Context, place fsm.BackupPlace, who archive.Claimant,
+) (archive.Store, error) {
 	store, err := m.backupStore(place)
 	if err != nil {
 		return nil, err
@@ -68,7 +72,7 @@ func (m *Manager) checkDirectory(ctx context.Context, plan fsm.BackupPlan) (usab
 	return !refused, err // the next backup reports other failures
 }
 
-// backupStore returns the store at a place.
+// backupStore returns the store at a location.
 func (m *Manager) backupStore(p fsm.BackupPlace) (archive.Store, error) {
 	secret := []byte(nil)
 	if p.Bucket != "" {
@@ -84,8 +88,7 @@ func (m *Manager) backupStore(p fsm.BackupPlace) (archive.Store, error) {
 	return store, err
 }
 
-// ServeFiles hands operators the files of the backups at the place of the plan, whose credentials only nodes have. Without a name, it
-// lists them.
+// ServeFiles serves the files at the plan's location, whose credentials only nodes have. Without a name, it lists them.
 func (m *Manager) ServeFiles(w http.ResponseWriter, r *http.Request) {
 	var plan fsm.BackupPlan
 	err := m.cfg.Control.View(func(v *fsm.View) error { plan = fsm.BackupPlanOf(v); return nil })

@@ -18,11 +18,11 @@ import (
 	"hive/raftnode"
 )
 
-// logShipper sends the committed entries of all groups to the place of the backups, while this node leads the control group and there is a
-// schedule. It reads the log that the node has anyway, so no entry waits for it.
+// logShipper sends the committed entries of all groups to the backup location while this node leads the control group
+// and a schedule exists. It reads the local logs, so it delays no proposal.
 type logShipper struct {
 	m    *Manager
-	wake chan struct{} // has room for one: send now
+	wake chan struct{} // triggers sending
 
 	mu      sync.Mutex // guards the fields below
 	log     *archive.Log
@@ -36,16 +36,16 @@ type logShipper struct {
 }
 
 const (
-	segmentEvery = time.Minute - logPoll // it is looked at every logPoll
+	segmentEvery = time.Minute - logPoll // checked every logPoll
 	segmentMax   = 64 << 20              // bytes before they are compressed; a segment of more ends at once
 	sealedMax    = 256 << 20             // bytes that wait on this node's disk while the place cannot be reached
 	blobsMax     = 200_000               // that wait; the next backup sends the others
 	// logPoll is how often the groups' logs are read. They keep the last 32,768 entries at least.
 	logPoll = 5 * time.Second
-	// logBusy is how many entries in that time make it look more often.
+	// logBusy is the number of entries per poll above which polling speeds up.
 	logBusy  = 2000
 	logRetry = 15 * time.Second // after a failure
-	// logTimeout is how long sending may fail until the plan says so.
+	// logTimeout is how long sending may fail before the plan records the failure.
 	logTimeout = 3 * time.Minute
 )
 
@@ -85,7 +85,7 @@ func (s *logShipper) follow(ctx context.Context) (read int, err error) {
 	return s.readLocked()
 }
 
-// begin makes sure that the log is saved from now on, if the plan asks for it. A backup that begins afterwards fits to it.
+// begin starts log shipping if the plan requires it, so that the log covers any backup that starts afterwards.
 func (s *logShipper) begin(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,11 +135,11 @@ func (s *logShipper) beginLocked(ctx context.Context) (active bool, err error) {
 }
 
 func sameLocation(a, b fsm.BackupPlace) bool {
-	return a.Directory == b.Directory && a.Endpoint == b.Endpoint && a.Bucket == b.Bucket && a.Prefix == b.Prefix && a.Region == b.Region &&
-		a.AccessKey == b.AccessKey && a.CA == b.CA && string(a.Secret) == string(b.Secret)
+	return a.Directory == b.Directory && a.Endpoint == b.Endpoint && a.Bucket == b.Bucket && a.Prefix == b.Prefix &&
+		a.Region == b.Region && a.AccessKey == b.AccessKey && a.CA == b.CA && string(a.Secret) == string(b.Secret)
 }
 
-// skipLocked goes on with what comes from now on. Entries are missing then, and a new backup is due.
+// skipLocked resumes at the current end of the logs. That leaves a gap, so a new backup is due.
 func (s *logShipper) skipLocked() error {
 	groups := make([]archive.Span, len(s.m.cfg.Groups))
 	for i, g := range s.m.cfg.Groups {
@@ -158,7 +158,7 @@ func (s *logShipper) skipLocked() error {
 func (s *logShipper) readLocked() (read int, err error) {
 	for i, span := range s.log.Groups() {
 		if s.spooled > sealedMax {
-			return read, nil // the place cannot be reached: the groups' logs keep the rest as long as they can
+			return read, nil // the location is unreachable: the groups' logs keep the rest as long as they can
 		}
 		at := slices.IndexFunc(s.m.cfg.Groups, func(g Group) bool { return g.ID() == span.Group })
 		if at < 0 {
@@ -242,7 +242,7 @@ func (s *logShipper) stopLocked() {
 	s.log, s.sealed, s.spooled, s.blobs, s.failed = nil, nil, 0, nil, time.Time{}
 }
 
-// hasGap reports whether entries are missing behind the last backup, so that a new one is due.
+// hasGap reports whether entries after the last backup are missing, so that a new one is due.
 func (s *logShipper) hasGap(plan fsm.BackupPlan) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -301,14 +301,15 @@ func (s *logShipper) sent(segment *archive.Segment) {
 	}
 	s.sealed, s.spooled = s.sealed[1:], s.spooled-segment.Size()
 	if left := blobsMax - len(s.blobs); left < len(segment.Blobs) {
-		s.m.cfg.Log.Warn("too many new objects for continuous backup; the next full backup will include them", "left", len(segment.Blobs)-left)
+		s.m.cfg.Log.Warn("too many new objects for continuous backup; the next full backup will include them",
+			"left", len(segment.Blobs)-left)
 		segment.Blobs = segment.Blobs[:left]
 	}
 	s.blobs = append(s.blobs, segment.Blobs...)
 	segment.Close() //nolint:errcheck // it is stored
 }
 
-// blobBatch is how many blobs are sent until it is looked whether a segment waits.
+// blobBatch is the number of blobs sent between checks for a waiting segment.
 const blobBatch = 1000
 
 func (s *logShipper) sendBlobs(ctx context.Context) error {
@@ -336,7 +337,7 @@ func (s *logShipper) sendBlobs(ctx context.Context) error {
 	return nil
 }
 
-// logFailure begins the plan's cause when the log cannot be saved.
+// logFailure prefixes the plan's cause when log shipping fails.
 const logFailure = "what has changed since the last backup cannot be saved: "
 
 // recordOutcome records in the plan that nothing can be saved for a while, or that it is saved again.

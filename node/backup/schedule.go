@@ -24,11 +24,11 @@ func (m *Manager) updatePlan(ctx context.Context, change func(*fsm.BackupPlan)) 
 
 // Backups that the plan asks for.
 const (
-	checkEvery  = 10 * time.Second // between looks at the plan
+	checkEvery  = 10 * time.Second // between checks of the plan
 	backupRetry = 5 * time.Minute  // after a failure, or sooner if the plan asks for more
 )
 
-// Run writes backups as the plan says while this node leads the control group.
+// Run writes scheduled backups while this node leads the control group.
 func (m *Manager) Run(ctx context.Context) error {
 	return reconcile.Loop{
 		Name: "backups", Log: m.cfg.Log, Interval: checkEvery,
@@ -58,7 +58,7 @@ func (m *Manager) backupIfDue(ctx context.Context) error {
 		return nil
 	}
 	if err := m.shipper.begin(ctx); err != nil {
-		m.cfg.Log.Info("cannot back up the log yet", "err", err) // if the place is to blame, the backup fails too, and the plan says so
+		m.cfg.Log.Info("cannot back up the log yet", "err", err) // a bad location fails the backup too
 	}
 	if recent(plan.Done, every, now) && !m.shipper.hasGap(plan) {
 		return nil
@@ -74,7 +74,7 @@ func recent(unix int64, d time.Duration, now time.Time) bool {
 	return age > -timesync.MaxSkew && age < d
 }
 
-// Planned writes a backup at the place of the plan, records it there, and deletes old ones.
+// Planned writes a backup to the plan's location, records the result in the plan, and prunes old backups.
 func (m *Manager) Planned(ctx context.Context, plan fsm.BackupPlan, progress func(string)) (admin.Backup, error) {
 	created, err := m.Create(ctx, plan, progress)
 	if err == nil {

@@ -10,13 +10,13 @@ import (
 	"hive/node/backup/archive"
 )
 
-// snapshotTimeout is how long the states of one moment are looked for.
+// snapshotTimeout limits the attempts to get a consistent snapshot.
 const snapshotTimeout = 30 * time.Second
 
-// snapshot begins to read the states of all groups as they were at one moment, and returns how long changes had to wait for it.
+// snapshot opens the states of all groups at a single point in time, and returns how long proposals were blocked.
 //
-// It reads all states, and then asks the groups' leaders whether anything has changed. If nothing has, there was a moment at which these were
-// the states of all groups. While the cluster has much to do, something always has changed. Then the members hold their changes back for it.
+// It opens all states and then asks the leaders whether anything has changed. If not, the states are consistent. On a
+// busy cluster something always has, so it retries behind a write barrier on all members.
 func (m *Manager) snapshot(ctx context.Context) (out []archive.State, held time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
@@ -37,7 +37,9 @@ func (m *Manager) snapshot(ctx context.Context) (out []archive.State, held time.
 }
 
 // snapshotBehindBarrier tries as long as changes wait.
-func (m *Manager) snapshotBehindBarrier(ctx context.Context) (out []archive.State, same bool, held time.Duration, err error) {
+func (m *Manager) snapshotBehindBarrier(
+	ctx context.Context,
+) (out []archive.State, same bool, held time.Duration, err error) {
 	since := time.Now()
 	release := m.raiseBarriers(ctx)
 	for !same && err == nil && time.Since(since) < barrierTimeout {

@@ -34,7 +34,7 @@ type InitOptions struct {
 	Rand                            io.Reader
 }
 
-// Initialised tells an operator how to continue.
+// Initialised is the result of Init.
 type Initialised struct {
 	ClusterID   fsm.ClusterID `json:"cluster_id"`
 	Node        fsm.NodeID    `json:"node_id"`
@@ -77,7 +77,8 @@ func Init(o InitOptions) (Initialised, error) {
 	case !errors.Is(err, os.ErrNotExist):
 		return Initialised{}, err
 	case dir.Exists("raft"):
-		return Initialised{}, fmt.Errorf("%w: %s contains Raft logs but no %s, so it is damaged: choose another --hive-dir", nodedir.ErrUsed, o.Dir, nodedir.FileNode)
+		return Initialised{}, fmt.Errorf("%w: %s contains Raft logs but no %s, so it is damaged: choose another --hive-dir",
+			nodedir.ErrUsed, o.Dir, nodedir.FileNode)
 	}
 	if err := dir.Create(); err != nil {
 		return Initialised{}, err
@@ -107,7 +108,8 @@ func (o *InitOptions) normalise() error {
 	if o.Partitions < 16 || o.Partitions > 32768 || o.Partitions&(o.Partitions-1) != 0 {
 		return fmt.Errorf("%w: --partitions %d: specify a power of two from 16 to 32768", cluster.ErrBadInput, o.Partitions)
 	}
-	if err := errors.Join(cluster.CheckPlace(o.Region, o.Zone), nodedir.CheckBind(o.Bind), o.Limits.Validate(), nodedir.CheckDisks(o.Dir, o.Disks)); err != nil {
+	if err := errors.Join(cluster.CheckPlace(o.Region, o.Zone), nodedir.CheckBind(o.Bind), o.Limits.Validate(),
+		nodedir.CheckDisks(o.Dir, o.Disks)); err != nil {
 		return err
 	}
 	var err error
@@ -149,8 +151,8 @@ func (o InitOptions) found(dir nodedir.Dir) (Initialised, error) {
 		return Initialised{}, err
 	}
 	cfg := nodedir.Config{
-		Name: o.Name, Node: self, ClusterID: id, Region: o.Region, Zone: o.Zone,
-		Bind: o.Bind, AlsoBind: o.AlsoBind, Advertise: o.Advertise, Caps: o.Caps, IndexGroups: o.IndexGroups, Limits: o.Limits.ForNewNode(),
+		Name: o.Name, Node: self, ClusterID: id, Region: o.Region, Zone: o.Zone, Bind: o.Bind, AlsoBind: o.AlsoBind,
+		Advertise: o.Advertise, Caps: o.Caps, IndexGroups: o.IndexGroups, Limits: o.Limits.ForNewNode(),
 	}
 	if cfg.Disks, err = nodedir.PrepareDisks(o.Dir, self, o.Disks, o.Rand); err != nil {
 		return Initialised{}, err
@@ -174,8 +176,9 @@ func (o InitOptions) found(dir nodedir.Dir) (Initialised, error) {
 	founded, err := cluster.Found(id, cluster.Founding{
 		Region: o.Region, Target: o.Nodes, IndexGroups: o.IndexGroups, Partitions: o.Partitions,
 		Self: fsm.Member{
-			ID: self, Addr: net.JoinHostPort(o.Advertise, cluster.Port), Gossip: net.JoinHostPort(o.Advertise, cluster.GossipPort),
-			Zone: o.Zone, Caps: o.Caps, Version: cluster.Version, Joined: o.Clock().Unix(), KeyHash: keyHash,
+			ID: self, Addr: net.JoinHostPort(o.Advertise, cluster.Port),
+			Gossip: net.JoinHostPort(o.Advertise, cluster.GossipPort), Zone: o.Zone, Caps: o.Caps,
+			Version: cluster.Version, Joined: o.Clock().Unix(), KeyHash: keyHash,
 		},
 		TokenLife: tokenLifetime, Now: o.Clock(), Random: o.Rand,
 	}, box)
@@ -210,11 +213,14 @@ func (o InitOptions) found(dir nodedir.Dir) (Initialised, error) {
 }
 
 // store writes the first node's directory. node.json comes last, because it marks the directory as complete.
-func (o InitOptions) store(dir nodedir.Dir, cfg nodedir.Config, g genesis, root iam.Bootstrapped, e nodedir.KeyMaterial) error {
+func (o InitOptions) store(
+	dir nodedir.Dir, cfg nodedir.Config, g genesis, root iam.Bootstrapped, e nodedir.KeyMaterial,
+) error {
 	if err := dir.WriteKeyMaterial(e); err != nil {
 		return err
 	}
-	credentials := fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", root.AccessKeyID, root.SecretAccessKey)
+	credentials := fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n",
+		root.AccessKeyID, root.SecretAccessKey)
 	err := errors.Join(
 		dir.Write(nodedir.FileCredentials, []byte(credentials), 0o600),
 		dir.WriteHints(cfg.Region, []nodedir.Hint{{Name: o.Name, Host: o.Advertise}}, []fsm.AccountID{root.AccountID}),
@@ -230,7 +236,8 @@ func (o InitOptions) answer(dir nodedir.Dir, cfg nodedir.Config, g genesis) Init
 	return Initialised{
 		ClusterID: cfg.ClusterID, Node: cfg.Node, Dir: o.Dir, Token: g.Token, AccessKey: g.Access, Nodes: g.Nodes,
 		JoinCommand: cfg.JoinCommand(g.Token), Credentials: dir.Path(nodedir.FileCredentials),
-		Endpoint: cfg.Endpoint(), CAFile: dir.Path(nodedir.FileCA), HostsFile: dir.Path(nodedir.FileHosts), ZoneFile: dir.Path(nodedir.FileZone),
+		Endpoint: cfg.Endpoint(), CAFile: dir.Path(nodedir.FileCA), HostsFile: dir.Path(nodedir.FileHosts),
+		ZoneFile: dir.Path(nodedir.FileZone),
 	}
 }
 

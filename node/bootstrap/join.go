@@ -35,7 +35,7 @@ type JoinOptions struct {
 	Progress                func(step string)
 }
 
-// Joined tells an operator how to continue.
+// Joined is the result of Join.
 type Joined struct {
 	ClusterID fsm.ClusterID `json:"cluster_id"`
 	Node      fsm.NodeID    `json:"node_id"`
@@ -72,7 +72,8 @@ func Join(ctx context.Context, o JoinOptions) (Joined, error) {
 	case !errors.Is(err, os.ErrNotExist):
 		return Joined{}, err
 	case dir.Exists("raft"):
-		return Joined{}, fmt.Errorf("%w: %s contains Raft logs but no %s, so it is damaged: choose another --data-dir", nodedir.ErrUsed, o.Dir, nodedir.FileNode)
+		return Joined{}, fmt.Errorf("%w: %s contains Raft logs but no %s, so it is damaged: choose another --data-dir",
+			nodedir.ErrUsed, o.Dir, nodedir.FileNode)
 	}
 	if err := dir.Create(); err != nil {
 		return Joined{}, err
@@ -91,7 +92,8 @@ func (o *JoinOptions) normalise() (cluster.JoinToken, error) {
 	if err != nil {
 		return token, err
 	}
-	if err := errors.Join(cluster.CheckPlace(o.Region, o.Zone), nodedir.CheckBind(o.Bind), o.Limits.Validate(), nodedir.CheckDisks(o.Dir, o.Disks)); err != nil {
+	if err := errors.Join(cluster.CheckPlace(o.Region, o.Zone), nodedir.CheckBind(o.Bind), o.Limits.Validate(),
+		nodedir.CheckDisks(o.Dir, o.Disks)); err != nil {
 		return token, err
 	}
 	if o.Caps, err = cluster.CheckCaps(o.Caps); err != nil {
@@ -185,8 +187,8 @@ func (o JoinOptions) exchange(ctx context.Context, dir nodedir.Dir, token cluste
 	}
 	cfg := nodedir.Config{
 		Name: o.Name, Node: self, ClusterID: token.Cluster, Region: o.Region, Zone: o.Zone, Bind: o.Bind,
-		Advertise: o.Advertise, Caps: o.Caps, IndexGroups: answer.IndexGroups, SigningKey: answer.SigningKey, Seeds: answer.Seeds, Era: answer.Era,
-		Limits: o.Limits.ForNewNode(), Disks: disks,
+		Advertise: o.Advertise, Caps: o.Caps, IndexGroups: answer.IndexGroups, SigningKey: answer.SigningKey,
+		Seeds: answer.Seeds, Era: answer.Era, Limits: o.Limits.ForNewNode(), Disks: disks,
 	}
 	o.Progress("joined: received the certificate, settings and keys")
 	return o.answer(cfg), dir.WriteJSON(nodedir.FileNode, cfg)
@@ -219,5 +221,6 @@ func issueFirst(authority *cluster.Authority, cfg nodedir.Config, spki []byte, n
 	if err != nil {
 		return nil, err
 	}
-	return authority.Issue(cfg.Node, pub, cluster.CertNames(cfg.Node, nodedir.CertHosts(cfg.Name, cfg.Bind, cfg.Advertise)...), now)
+	hosts := nodedir.CertHosts(cfg.Name, cfg.Bind, cfg.Advertise)
+	return authority.Issue(cfg.Node, pub, cluster.CertNames(cfg.Node, hosts...), now)
 }

@@ -39,7 +39,8 @@ func (o JoinOptions) reuse(ctx context.Context, have nodedir.Config, token clust
 	}
 	unlock, err := nodedir.Dir(o.Dir).Lock()
 	if err != nil {
-		return false, fmt.Errorf("%w, and %w: run `hive stop --hive-dir %s` and join again", membership.ErrEvicted, err, o.Dir)
+		return false, fmt.Errorf("%w, and %w: run `hive stop --hive-dir %s` and join again",
+			membership.ErrEvicted, err, o.Dir)
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 	o.Progress("keeping the objects of this directory's former node")
@@ -50,7 +51,9 @@ func (o JoinOptions) reuse(ctx context.Context, have nodedir.Config, token clust
 }
 
 // confirm asks a member whether the node in the directory is a member too. If not, it marks the node as superseded.
-func (o JoinOptions) confirm(ctx context.Context, host string, have nodedir.Config, token cluster.JoinToken) (bool, error) {
+func (o JoinOptions) confirm(
+	ctx context.Context, host string, have nodedir.Config, token cluster.JoinToken,
+) (bool, error) {
 	dir := nodedir.Dir(o.Dir)
 	roster, err := cluster.AskRoster(ctx, host, token)
 	if errors.Is(err, cluster.ErrNoRoster) {

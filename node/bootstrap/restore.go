@@ -23,7 +23,7 @@ import (
 	"hive/raftnode"
 )
 
-// RestoreOptions has an operator's choices for the first node of a cluster that goes on with the state of a backup.
+// RestoreOptions configures the first node of a cluster that is restored from a backup.
 type RestoreOptions struct {
 	Dir, Name, Zone string // the zone is "" for the region's zone a
 	Bind, Advertise string // "" means all addresses, and the detected one
@@ -35,7 +35,7 @@ type RestoreOptions struct {
 	Progress        func(step string)
 }
 
-// Restored tells an operator how to continue.
+// Restored is the result of Restore.
 type Restored struct {
 	ClusterID   fsm.ClusterID   `json:"cluster_id"`
 	Node        fsm.NodeID      `json:"node_id"`
@@ -51,14 +51,15 @@ type Restored struct {
 	HasData     bool            `json:"has_data"` // the backup has the content of objects and volumes
 }
 
-// dirRestoring has what a restoration needs meanwhile. A directory that has it and no node.json is that of an interrupted one.
+// dirRestoring has what a restoration needs meanwhile. A directory that has it and no node.json is that of an
+// interrupted one.
 const dirRestoring = "restoring"
 
-// Restore prepares an empty directory for the first node of a cluster that goes on with the state of a backup. It starts nothing. An
-// interrupted restoration is repeated from the beginning.
+// Restore prepares an empty directory for the first node of a cluster with the state of a backup. An interrupted
+// restore starts over.
 //
-// The cluster gets a new id, a new CA and new keys for settings and gossip. A node of the old cluster that still runs, or is found later, can
-// neither join it nor be taken for a member of it. The seal key stays, because it opens the secrets in the state.
+// The cluster gets a new id, CA, settings key and gossip key, so a surviving node of the old cluster can neither join
+// it nor pass for a member. The seal key is kept, because it opens the secrets in the state.
 func Restore(ctx context.Context, o RestoreOptions) (Restored, error) {
 	if err := o.normalise(); err != nil {
 		return Restored{}, err
@@ -79,7 +80,8 @@ func (o *RestoreOptions) normalise() error {
 	if o.Zone == "" {
 		o.Zone = o.Backup.Region + "a"
 	}
-	if err := errors.Join(cluster.CheckPlace(o.Backup.Region, o.Zone), nodedir.CheckBind(o.Bind), o.Limits.Validate()); err != nil {
+	if err := errors.Join(cluster.CheckPlace(o.Backup.Region, o.Zone), nodedir.CheckBind(o.Bind),
+		o.Limits.Validate()); err != nil {
 		return err
 	}
 	var err error
@@ -90,7 +92,7 @@ func (o *RestoreOptions) normalise() error {
 	return err
 }
 
-// prepareRestore makes the directory empty if it is that of an interrupted restoration. It refuses any other one that has files.
+// prepareRestore clears the directory after an interrupted restore. It refuses any other directory that has files.
 func prepareRestore(d nodedir.Dir) error {
 	if err := d.Create(); err != nil {
 		return err
@@ -100,7 +102,8 @@ func prepareRestore(d nodedir.Dir) error {
 		return err
 	}
 	if len(entries) > 0 && (!d.Exists(dirRestoring) || d.Exists(nodedir.FileNode)) {
-		return fmt.Errorf("%w: %s is not empty, and a restore requires an empty directory: choose another --hive-dir", nodedir.ErrUsed, d)
+		return fmt.Errorf("%w: %s is not empty, and a restore requires an empty directory: choose another --hive-dir",
+			nodedir.ErrUsed, d)
 	}
 	for _, e := range entries {
 		if err := os.RemoveAll(d.Path(e.Name())); err != nil {
@@ -141,8 +144,8 @@ func (r *restoration) run(ctx context.Context) (Restored, error) {
 		return r.out, err
 	}
 	r.cfg = nodedir.Config{
-		Name: r.Name, Node: self, ClusterID: id, Region: r.Backup.Region, Zone: r.Zone, Bind: r.Bind, Advertise: r.Advertise, Caps: r.Caps,
-		IndexGroups: len(r.Backup.Groups()) - 1, Limits: r.Limits.ForNewNode(),
+		Name: r.Name, Node: self, ClusterID: id, Region: r.Backup.Region, Zone: r.Zone, Bind: r.Bind,
+		Advertise: r.Advertise, Caps: r.Caps, IndexGroups: len(r.Backup.Groups()) - 1, Limits: r.Limits.ForNewNode(),
 	}
 	if r.To.IsZero() {
 		err = r.groups(ctx)
@@ -155,7 +158,7 @@ func (r *restoration) run(ctx context.Context) (Restored, error) {
 	return r.out, r.store()
 }
 
-// groups begins each group with its state in the backup.
+// groups creates each group from its state in the backup.
 func (r *restoration) groups(ctx context.Context) error {
 	for _, p := range r.Backup.Groups() {
 		r.Progress(fmt.Sprintf("restoring the state of group %s", p.Group))
@@ -172,7 +175,7 @@ func (r *restoration) groups(ctx context.Context) error {
 	return nil
 }
 
-// moment begins each group with the state that it had at the wanted moment.
+// moment creates each group from its state at the requested point in time.
 func (r *restoration) moment(ctx context.Context) error {
 	all := map[fsm.GroupID]*fsm.Machine{}
 	return r.states(ctx, r.Backup.Groups(), all, func() error {
@@ -199,7 +202,9 @@ func (r *restoration) moment(ctx context.Context) error {
 }
 
 // states loads the states of some groups into all, and calls fn while they are open.
-func (r *restoration) states(ctx context.Context, groups []archive.Part, all map[fsm.GroupID]*fsm.Machine, fn func() error) error {
+func (r *restoration) states(
+	ctx context.Context, groups []archive.Part, all map[fsm.GroupID]*fsm.Machine, fn func() error,
+) error {
 	if len(groups) == 0 {
 		return fn()
 	}
@@ -223,8 +228,8 @@ func (r *restoration) state(ctx context.Context, p archive.Part, fn func(*fsm.Ma
 	return fn(m)
 }
 
-// control begins the control group, whose state it gives to the new cluster. Its log goes on behind end: the index groups remember entries of
-// it that may be later than the state.
+// control creates the new cluster's control group. Its log continues after end, because the index groups may refer to
+// entries later than the state.
 func (r *restoration) control(m *fsm.Machine, end uint64) error {
 	cmd, err := r.refound(m)
 	if err != nil {
@@ -250,7 +255,7 @@ func applyOffline(m *fsm.Machine, cmd fsm.Command) error {
 	return refusal
 }
 
-// copied begins a group with an open state.
+// copied creates a group from an open state.
 func (r *restoration) copied(id fsm.GroupID, class fsm.Class, m *fsm.Machine, end uint64) error {
 	state, err := m.Copy()
 	if err != nil {
@@ -277,13 +282,15 @@ func (r *restoration) refound(m *fsm.Machine) (cmd fsm.Refound, err error) {
 		return cmd, err
 	}
 	if saved.IndexGroups != r.cfg.IndexGroups {
-		return cmd, fmt.Errorf("%w: it has the states of %d index groups, and the cluster had %d", archive.ErrDamaged, r.cfg.IndexGroups, saved.IndexGroups)
+		return cmd, fmt.Errorf("%w: it has the states of %d index groups, and the cluster had %d",
+			archive.ErrDamaged, r.cfg.IndexGroups, saved.IndexGroups)
 	}
 	now := r.Clock()
 	r.founded, cmd, err = cluster.Refound(r.cfg.ClusterID, saved, cluster.Founding{
 		Self: fsm.Member{
-			ID: r.cfg.Node, Addr: net.JoinHostPort(r.Advertise, cluster.Port), Gossip: net.JoinHostPort(r.Advertise, cluster.GossipPort),
-			Zone: r.Zone, Caps: r.Caps, Version: cluster.Version, Joined: now.Unix(), KeyHash: r.keyHash,
+			ID: r.cfg.Node, Addr: net.JoinHostPort(r.Advertise, cluster.Port),
+			Gossip: net.JoinHostPort(r.Advertise, cluster.GossipPort), Zone: r.Zone, Caps: r.Caps,
+			Version: cluster.Version, Joined: now.Unix(), KeyHash: r.keyHash,
 		},
 		TokenLife: tokenLifetime, Now: now, Random: rand.Reader,
 	}, r.box)
@@ -294,7 +301,7 @@ func (r *restoration) refound(m *fsm.Machine) (cmd fsm.Refound, err error) {
 	return cmd, err
 }
 
-// found makes the directory of a group that begins with a state. Its log goes on behind the state, or behind end if that is later.
+// found creates a group's directory from a state. Its log continues after the state, or after end if that is later.
 func (r *restoration) found(id fsm.GroupID, class fsm.Class, state io.Reader, end uint64) error {
 	if err := os.MkdirAll(r.dir.Path("raft"), 0o700); err != nil {
 		return err
@@ -335,10 +342,16 @@ func (r *restoration) store() error {
 	if err != nil {
 		return err
 	}
-	r.out.ClusterID, r.out.Node, r.out.Dir, r.out.Backup, r.out.Of = r.cfg.ClusterID, r.cfg.Node, r.Dir, r.Backup.Name, r.Backup.Created
+	r.out.ClusterID = r.cfg.ClusterID
+	r.out.Node = r.cfg.Node
+	r.out.Dir = r.Dir
+	r.out.Backup = r.Backup.Name
+	r.out.Of = r.Backup.Created
 	if !r.To.IsZero() {
 		r.out.Of = r.To.UTC()
 	}
-	r.out.JoinCommand, r.out.Endpoint, r.out.CAFile = r.cfg.JoinCommand(r.founded.Token.String()), r.cfg.Endpoint(), r.dir.Path(nodedir.FileCA)
+	r.out.JoinCommand = r.cfg.JoinCommand(r.founded.Token.String())
+	r.out.Endpoint = r.cfg.Endpoint()
+	r.out.CAFile = r.dir.Path(nodedir.FileCA)
 	return r.dir.WriteJSON(nodedir.FileNode, r.cfg)
 }

@@ -53,10 +53,11 @@ func (s *Store) verify(node fsm.NodeID, roots *x509.CertPool) error {
 	return nil
 }
 
-// CA returns the certificates of the cluster's CA, in PEM. There are two while the CA is rotated; the first one is in use.
+// CA returns the certificates of the cluster's CA, in PEM. There are two while the CA is rotated; the first one is in
+// use.
 func (s *Store) CA() []byte { return *s.ca.Load() }
 
-// trust has this node accept the certificates of these authorities.
+// trust replaces the trusted CAs.
 func (s *Store) trust(ca []byte) error {
 	roots, err := peer.Authorities(ca)
 	if err != nil {

@@ -73,7 +73,7 @@ func (r *Renewer) Run(ctx context.Context) error {
 	}
 }
 
-// Renew gives this node another key and certificate if its certificate should not be used any longer.
+// Renew replaces this node's key and certificate if they are due.
 func (r *Renewer) Renew(now time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -112,7 +112,7 @@ func (r *Renewer) Renew(now time.Time) error {
 	if isFresh(leaf, names, now) && authority.Issued(leaf, since) {
 		return nil
 	}
-	if first := since.Add(time.Second); now.Before(first) { // certificates know whole seconds only, and this clock may be behind that of the leader
+	if first := since.Add(time.Second); now.Before(first) { // dates have whole seconds, and this clock may lag
 		now = first
 	}
 	return r.issue(authority, names, now)

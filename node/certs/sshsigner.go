@@ -16,8 +16,8 @@ import (
 	"hive/node/cluster"
 )
 
-// SSHSigner signs the keys of EC2 Instance Connect for this node's guests. Guests accept only RSA, and they fetch the certificate at each login. So
-// each node draws a key of its own, and keeps it in memory alone.
+// SSHSigner signs the keys of EC2 Instance Connect for this node's guests. Guests accept only RSA and fetch the
+// certificate at each login, so each node generates its own key and keeps it only in memory.
 type SSHSigner struct {
 	Region  string
 	Control Control
@@ -32,8 +32,8 @@ type SSHSigner struct {
 
 const sshSignerBits = 2048
 
-// KeySigner returns this node's signer. Its certificate stays the same for as long as possible, because a guest asks for it and for its staple
-// in two requests.
+// KeySigner returns this node's signer. Its certificate stays the same for as long as possible, because a guest asks
+// for it and for its staple in two requests.
 func (s *SSHSigner) KeySigner() (imds.KeySigner, error) {
 	var c fsm.Cluster
 	err := s.Control.View(func(v *fsm.View) error { c, _ = fsm.TheCluster(v); return nil })
@@ -65,8 +65,8 @@ func (s *SSHSigner) issuedBy(authority *cluster.Authority, region string, now ti
 	return imds.KeySigner{Key: s.key, Cert: s.cert, CA: authority.Cert, Staple: staple}, err
 }
 
-// Run has the signer ready before the first guest asks: a guest waits only a second for an answer, and drawing an RSA key can take that
-// long. A cluster in which nobody pushes keys draws none.
+// Run generates the key as soon as anybody pushes an SSH key. A guest waits only a second for a response, and
+// generating an RSA key can take that long.
 func (s *SSHSigner) Run(ctx context.Context) error {
 	for {
 		changed, pushed := s.Control.Changed(fsm.PushedKeys), false

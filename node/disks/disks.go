@@ -75,7 +75,9 @@ func (m *Manager) changeDisk(store *shard.Store, in admin.DiskChange) error {
 	if err != nil {
 		return err
 	}
-	at := slices.IndexFunc(have, func(d nodedir.Disk) bool { return d.Dir == in.Dir || d.Dir == "" && in.Dir == string(m.cfg.Dir) })
+	at := slices.IndexFunc(have, func(d nodedir.Disk) bool {
+		return d.Dir == in.Dir || d.Dir == "" && in.Dir == string(m.cfg.Dir)
+	})
 	switch in.Action {
 	case admin.DiskAdd:
 		if err := nodedir.CheckDisks(string(m.cfg.Dir), []string{in.Dir}); err != nil || in.Plan {
@@ -94,7 +96,10 @@ func (m *Manager) changeDisk(store *shard.Store, in admin.DiskChange) error {
 		if in.Plan {
 			return nil
 		}
-		if err := m.cfg.Dir.ChangeDisks(func(all []nodedir.Disk) []nodedir.Disk { all[at].Leaving = true; return all }); err != nil {
+		if err := m.cfg.Dir.ChangeDisks(func(all []nodedir.Disk) []nodedir.Disk {
+			all[at].Leaving = true
+			return all
+		}); err != nil {
 			return err
 		}
 		select {
@@ -106,8 +111,8 @@ func (m *Manager) changeDisk(store *shard.Store, in admin.DiskChange) error {
 	return fmt.Errorf("unknown action %q", in.Action)
 }
 
-// addDisk uses a disk. at is its place in the list of those that the node has, or -1. The list in node.json changes first, so that a node
-// that is killed in between finds the disk.
+// addDisk adds a disk. at is its index in have, or -1. node.json changes first, so that the node finds the disk after a
+// crash.
 func (m *Manager) addDisk(store *shard.Store, dir string, have []nodedir.Disk, at int) error {
 	disk, fresh := nodedir.Disk{}, false
 	if dir != string(m.cfg.Dir) {

@@ -16,7 +16,10 @@ import (
 func diskList(h shard.Health) []admin.NodeDisk {
 	out := []admin.NodeDisk{}
 	for _, d := range h.Disks {
-		x := admin.NodeDisk{Dir: filepath.Dir(d.Dir), ID: d.ID, State: admin.DiskServes, Shards: d.Shards, Total: d.Total, Free: d.Free, Reserve: d.Reserve, Shared: d.Shared}
+		x := admin.NodeDisk{
+			Dir: filepath.Dir(d.Dir), ID: d.ID, State: admin.DiskServes, Shards: d.Shards, Total: d.Total,
+			Free: d.Free, Reserve: d.Reserve, Shared: d.Shared,
+		}
 		switch {
 		case d.Lost != nil:
 			x.State, x.Cause = admin.DiskLost, d.Lost.Error()
@@ -74,8 +77,8 @@ func Troubles(h shard.Health) (out []admin.Trouble) {
 	return out
 }
 
-// InitialCapacity returns how much the disks of a new node can hold, before the shard store runs. It returns 0 for a node that has shards, because
-// only the store knows how much they take.
+// InitialCapacity returns how much the disks of a new node can hold, before the shard store runs. It returns 0 for a
+// node that has shards, because only the store knows how much they take.
 func InitialCapacity(own nodedir.Dir, specs []shard.DiskSpec) (holds int64) {
 	if len(specs) == 0 {
 		specs = []shard.DiskSpec{nodedir.Disk{}.Spec(own)}

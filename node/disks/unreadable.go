@@ -63,7 +63,7 @@ func (u *Unreadable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// search looks for what cannot be read.
+// search finds unreadable data.
 type search struct {
 	presence func(context.Context, []fsm.BlobRef) ([]shard.Presence, error)
 	emit     func(admin.UnreadableLine) error
@@ -77,7 +77,7 @@ func (s *search) found(x admin.Unreadable) error {
 	return s.emit(admin.UnreadableLine{Unreadable: &x, Checked: s.checked})
 }
 
-// check is missing for blobs that have not been looked for before.
+// check calls missing and reports progress.
 func (s *search) check(ctx context.Context, blobs []fsm.BlobRef) (map[fsm.BlobID]bool, error) {
 	out, err := s.missing(ctx, blobs)
 	if s.checked += len(blobs); err == nil {
@@ -86,7 +86,7 @@ func (s *search) check(ctx context.Context, blobs []fsm.BlobRef) (map[fsm.BlobID
 	return out, err
 }
 
-// missing returns those of the blobs that cannot be read, each with whether it is lost for good.
+// missing returns the unreadable blobs, each with whether it is permanently lost.
 func (s *search) missing(ctx context.Context, blobs []fsm.BlobRef) (map[fsm.BlobID]bool, error) {
 	found, err := s.presence(ctx, blobs)
 	if err != nil {
@@ -137,7 +137,7 @@ func lacks(o s3.Content, missing map[fsm.BlobID]bool) bool {
 	return false
 }
 
-// object tells of an object that seemed to lack blobs, unless it was deleted, or its shards moved, meanwhile.
+// object reports an object with missing blobs, unless it was deleted or its shards moved meanwhile.
 func (s *search) object(ctx context.Context, service *s3.Service, o s3.Content) error {
 	missing, err := s.missing(ctx, o.Blobs)
 	if err != nil || len(missing) == 0 {
@@ -146,7 +146,10 @@ func (s *search) object(ctx context.Context, service *s3.Service, o s3.Content) 
 	if still, err := service.Exists(ctx, o); err != nil || !still {
 		return err
 	}
-	x := admin.Unreadable{Kind: "object", Bucket: o.Bucket, Key: o.Key, Version: o.Version, Size: o.Size, Blobs: len(o.Blobs), Missing: len(missing)}
+	x := admin.Unreadable{
+		Kind: "object", Bucket: o.Bucket, Key: o.Key, Version: o.Version, Size: o.Size, Blobs: len(o.Blobs),
+		Missing: len(missing),
+	}
 	for _, lost := range missing {
 		x.Lost = x.Lost || lost
 	}
@@ -186,7 +189,9 @@ func (s *search) volumes(ctx context.Context, manager *ebs.Manager) error {
 		if strings.HasPrefix(x.ID, "snap-") {
 			kind = "snapshot"
 		}
-		err = errors.Join(err, s.found(admin.Unreadable{Kind: kind, ID: x.ID, Account: x.Account, Blobs: x.Blobs, Missing: x.Missing, Lost: x.Lost}))
+		err = errors.Join(err, s.found(admin.Unreadable{
+			Kind: kind, ID: x.ID, Account: x.Account, Blobs: x.Blobs, Missing: x.Missing, Lost: x.Lost,
+		}))
 	}
 	return err
 }

@@ -102,7 +102,7 @@ func (d *Drainer) retain(keep func(fsm.InstanceID) bool) {
 	maps.DeleteFunc(d.failures, func(id fsm.InstanceID, _ failedMove) bool { return !keep(id) })
 }
 
-// Run gives the instances of this node to others while an operator wishes that. Those that cannot move are tried again from time to time.
+// Run migrates this node's instances while it is drained, and retries failures periodically.
 func (d *Drainer) Run(ctx context.Context, compute Scheduler, agent *vm.Agent) error {
 	return follow.Loop("evacuation", d.cfg.Control, d.cfg.Log, func(ctx context.Context) error {
 		self, leaving, err := d.leavingInstances()
@@ -134,8 +134,11 @@ func (d *Drainer) leavingInstances() (self fsm.Member, out map[fsm.InstanceID]bo
 	return self, out, err
 }
 
-// migrate moves an instance. If it cannot move while it runs, a drain with --stop has it shut down, and it starts on the other node.
-func (d *Drainer) migrate(ctx context.Context, compute Scheduler, agent *vm.Agent, id fsm.InstanceID, self fsm.Member) error {
+// migrate moves an instance. If it cannot move while it runs, a drain with --stop has it shut down, and it starts on
+// the other node.
+func (d *Drainer) migrate(
+	ctx context.Context, compute Scheduler, agent *vm.Agent, id fsm.InstanceID, self fsm.Member,
+) error {
 	restart := self.Instances == fsm.InstancesLeave
 	_, to, err := compute.MoveTarget(ctx, id, "")
 	if err == nil {
@@ -144,7 +147,8 @@ func (d *Drainer) migrate(ctx context.Context, compute Scheduler, agent *vm.Agen
 		}
 	}
 	switch {
-	case err == nil, errors.Is(err, fsm.ErrNotFound), errors.Is(err, vm.ErrNotRunning), errors.Is(err, vm.ErrNotHere), ctx.Err() != nil:
+	case err == nil, errors.Is(err, fsm.ErrNotFound), errors.Is(err, vm.ErrNotRunning), errors.Is(err, vm.ErrNotHere),
+		ctx.Err() != nil:
 		return nil // it is gone, or will be looked at again
 	case errors.Is(err, ec2.ErrNoTarget):
 		d.recordFailure(id, failedMove{why: err.Error(), order: self.Rev})

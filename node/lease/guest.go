@@ -109,8 +109,8 @@ func (l *Host) noteGrants(s State) {
 	l.wakeLocked()
 }
 
-// report tells the other nodes, the routers and the status whether this node is without its lease. Gossip carries
-// that also when the cluster port or the disk fails.
+// report publishes the loss of the lease to the other nodes, the routers and the status. Gossip carries it even if the
+// cluster port or the disk fails.
 func (l *Host) report() {
 	unleased := !l.dormant.Load() && !l.holds() && time.Since(l.began) > fsm.LeaseTime
 	was := l.trouble.Load()
@@ -174,7 +174,7 @@ func runningOn(v *fsm.View, node fsm.NodeID) (out []fsm.InstanceID) {
 	return out
 }
 
-// SetRoutes tells the routers those of the node's public addresses that have a lease.
+// SetRoutes sets the node's public addresses. Only those covered by a lease are advertised.
 func (l *Host) SetRoutes(list []netip.Prefix) {
 	l.routes.Store(&list)
 	l.reannounce()

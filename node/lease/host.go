@@ -56,9 +56,10 @@ type Guests struct {
 	Advertise func([]netip.Prefix)             // announces public addresses to routers
 }
 
-// Host is this node's right to act for its instances: their volumes are read and their packets pass only while it holds. Other nodes start
-// the instances of an absent node once its lease has certainly ended (fsm.HostLease, ec2/lostnode.go). The node renews the lease whenever a strong
-// read shows that it does not count as absent. So nobody has to reach a lost node.
+// Host is this node's right to act for its instances: their volumes are read and their packets pass only while it
+// holds. Other nodes start the instances of an absent node once its lease has certainly ended (fsm.HostLease,
+// ec2/lostnode.go). The node renews the lease whenever a strong read shows that it does not count as absent. So nobody
+// has to reach a lost node.
 //
 // Single guests can outlast it (guest.go, vm/DESIGN.md).
 //
@@ -172,7 +173,7 @@ func (l *Host) install(ctx context.Context, step leaseStep, until time.Duration)
 	return nil
 }
 
-// Run keeps the lease until ctx ends. Then it records that the node will be away, with as much time as the operators permit.
+// Run renews the lease until ctx ends, and then records a planned absence with the configured grace period.
 func (l *Host) Run(ctx context.Context) error {
 	l.holder = Holder{
 		Node: l.cfg.Node, Daemon: rand.Text(), Dir: l.cfg.SharedDir, Fence: l.guests.Network, InDaemon: true,
@@ -302,7 +303,7 @@ func (l *Host) nextStep(ctx context.Context) (next leaseStep, err error) {
 // leaseStep is what follows from the state for the lease.
 type leaseStep struct {
 	cmd       fsm.Command // to be recorded
-	returns   bool        // there is no lease before cmd is recorded, and no cmd while guests run here that belong elsewhere
+	returns   bool        // no lease before cmd is recorded, and no cmd while stray guests run here
 	needed    bool        // the node acts only under a lease
 	idle      bool        // no instance runs in the cluster
 	member    bool
@@ -342,7 +343,8 @@ func (l *Host) plan(v *fsm.View, essential bool) leaseStep {
 }
 
 func runningAnywhere(v *fsm.View) bool {
-	for _, state := range []string{fsm.InstancePending, fsm.InstanceRunning, fsm.InstanceStopping, fsm.InstanceShuttingDown} {
+	for _, state := range []string{fsm.InstancePending, fsm.InstanceRunning, fsm.InstanceStopping,
+		fsm.InstanceShuttingDown} {
 		for range fsm.Instances.By(v, fsm.ByState, state) {
 			return true
 		}
@@ -350,7 +352,7 @@ func runningAnywhere(v *fsm.View) bool {
 	return false
 }
 
-// leave records that the node will be away, so that its guests go on for a while without the daemon.
+// leave records a planned absence, so that guests keep running for a while without the daemon.
 func (l *Host) leave(ctx context.Context) error {
 	if l.until.Load() == forever {
 		return nil

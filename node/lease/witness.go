@@ -33,6 +33,7 @@ func (w *Witness) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /leases/{node}", w.serveApplied)
 }
 
+// Run enables the witness after its first strong read, and returns when ctx ends.
 func (w *Witness) Run(ctx context.Context) error {
 	for w.cfg.Control.ReadIndex(ctx) != nil {
 		select {

@@ -57,6 +57,7 @@ func successor(a nodedir.HostAddress) string {
 
 // ResolveAddress checks the node's address when it starts. A node that listens on all addresses advertises the new
 // address of its interface if the old one is gone, as after a new DHCP lease. node.json keeps the operator's choice.
+// A pinned address is never replaced. former is the replaced address, if any.
 func ResolveAddress(dir nodedir.Dir, self *nodedir.Config, pinned bool, log *slog.Logger) (former string, err error) {
 	if err := nodedir.CheckLocalAddress(self.Bind); err != nil {
 		return "", fmt.Errorf("%w: if its address has changed, run `hive config bind=NEW-IP --hive-dir %s`", err, dir)
@@ -92,7 +93,8 @@ func (mo *Monitor) Troubles() []admin.Trouble {
 		if mo.cfg.FormerAddress == "" {
 			return nil
 		}
-		return []admin.Trouble{{Kind: admin.TroubleAddressChanged, Cause: mo.cfg.FormerAddress + " to " + mo.cfg.Self.Advertise}}
+		return []admin.Trouble{{Kind: admin.TroubleAddressChanged,
+			Cause: mo.cfg.FormerAddress + " to " + mo.cfg.Self.Advertise}}
 	}
 	// An address that the host never had may belong to a NAT gateway. It is suspect only if no peer is in contact.
 	members := *mo.cfg.Guard.members.Load()

@@ -63,7 +63,7 @@ func (g *Guard) CheckRecorded(self nodedir.Config) error {
 // A node that reaches nobody starts, because a whole cluster must be able to start in any order.
 func (g *Guard) CheckPeers(ctx context.Context, self nodedir.Config) error {
 	g.roster.Store(g.cfg.Dir.LoadRoster(self))
-	bundle, unknown := g.cfg.Dir.Bundle(self) // readBundle reports the error
+	bundle, unknown := g.cfg.Dir.Bundle(self) // package settings reports the error
 	g.members.Store(&bundle.Members)
 	addrs := nodedir.WithPort(slices.Concat(g.cfg.Peers, self.Peers), cluster.Port)
 	for _, m := range bundle.Members {
@@ -132,7 +132,7 @@ func (g *Guard) CheckRosters(ctx context.Context, addrs []string) (complete bool
 	return !failed.Load(), nil
 }
 
-// Evict stops the node for good. era is that of the cluster that no longer lists it.
+// Evict stops the node permanently. era is that of the cluster that no longer lists it.
 func (g *Guard) Evict(era int64) {
 	if g.evicted.Swap(true) {
 		return

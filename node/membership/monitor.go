@@ -91,7 +91,8 @@ func (mo *Monitor) updateRecord(ctx context.Context) (done bool, err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
-	addr, gossip := net.JoinHostPort(mo.cfg.Self.Advertise, cluster.Port), net.JoinHostPort(mo.cfg.Self.Advertise, cluster.GossipPort)
+	addr := net.JoinHostPort(mo.cfg.Self.Advertise, cluster.Port)
+	gossip := net.JoinHostPort(mo.cfg.Self.Advertise, cluster.GossipPort)
 	err = mo.cfg.Registry.Update(ctx, mo.cfg.Self.Node, func(m *fsm.Member) bool {
 		same := m.Addr == addr && m.Gossip == gossip && m.Version == cluster.Version && slices.Equal(m.Caps, mo.cfg.Self.Caps)
 		m.Addr, m.Gossip, m.Version, m.Caps = addr, gossip, cluster.Version, mo.cfg.Self.Caps

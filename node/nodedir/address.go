@@ -19,8 +19,8 @@ type HostAddress struct {
 	Interface string     `json:"interface"`
 }
 
-// AdvertiseAddress returns the host at which others reach this node: the given one, else the bind address, else the host's
-// first address that is not loopback.
+// AdvertiseAddress returns the host at which others reach this node: the given one, else the bind address, else the
+// host's first address that is not loopback.
 func AdvertiseAddress(bind, advertise string) (string, error) {
 	if advertise != "" {
 		return advertise, nil
@@ -49,7 +49,7 @@ func CheckBind(bind string) error {
 	return nil
 }
 
-// CheckLocalAddress tells whether ports can be opened on an address.
+// CheckLocalAddress returns an error if the host cannot listen on an address.
 func CheckLocalAddress(bind string) error {
 	if bind == "" {
 		return nil
@@ -93,7 +93,8 @@ func CheckPeers(peers []string) error {
 
 // CertHosts returns the names under which clients may reach a node, both from outside and from instances.
 func CertHosts(name, bind, advertise string) []string {
-	hosts := []string{name, name + ".local", advertise, vpc.APIDomain, "*." + vpc.APIDomain, vpc.APIAddress().String(), vpc.SixAPIAddress().String()}
+	hosts := []string{name, name + ".local", advertise, vpc.APIDomain, "*." + vpc.APIDomain,
+		vpc.APIAddress().String(), vpc.SixAPIAddress().String()}
 	if ip := net.ParseIP(bind); ip != nil && !ip.IsUnspecified() {
 		hosts = append(hosts, bind)
 	}

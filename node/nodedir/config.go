@@ -30,13 +30,13 @@ type Config struct {
 	Caps        []string      `json:"caps"`
 	IndexGroups int           `json:"index_groups"`
 	SigningKey  []byte        `json:"signing_key"` // ed25519 key that verifies the settings bundle
-	// OtherSigningKey is believed too, while the key for settings is rotated.
+	// OtherSigningKey is also trusted while the settings key is rotated.
 	OtherSigningKey []byte   `json:"other_signing_key,omitempty"`
 	Seeds           []string `json:"seeds,omitempty"`
 	Disks           []Disk   `json:"disks,omitempty"` // for shards; none means the directory itself
 	Log             Logging  `json:"log,omitzero"`
 	Era             int64    `json:"era,omitempty"`        // see fsm.Recover
-	Superseded      string   `json:"superseded,omitempty"` // why the node must not start again: the cluster went on without it
+	Superseded      string   `json:"superseded,omitempty"` // why the node was evicted
 
 	Peers  []string    `json:"peers,omitempty"`  // hosts at which the node also looks for missing members
 	SeenAt HostAddress `json:"seen_at,omitzero"` // where the host last had Advertise
@@ -66,7 +66,7 @@ func (d Dir) RewriteConfig(edit func(*Config)) error {
 	return d.WriteJSON(FileNode, cfg)
 }
 
-// Logging is how a node's daemon logs when it is not told otherwise. Empty fields mean info and text.
+// Logging is the daemon's default log configuration. Empty fields mean info and text.
 type Logging struct {
 	Level  string `json:"level,omitempty"`
 	Format string `json:"format,omitempty"`
@@ -83,14 +83,15 @@ func (l Logging) Validate() error {
 	return nil
 }
 
-// Configure changes an operator's choices in node.json. A running daemon keeps its own until it starts again. Nothing is
-// written if the node could not start with the new ones.
+// Configure changes an operator's choices in node.json. A running daemon keeps its own until it starts again. Nothing
+// is written if the node could not start with the new ones.
 func (d Dir) Configure(edit func(*Config) error) (cfg Config, err error) {
 	err = d.WithConfigLock(func() error { cfg, err = d.configure(edit); return err })
 	return cfg, err
 }
 
-// WithConfigLock runs fn while no other process changes node.json. The daemon changes the disks in it, and commands the choices.
+// WithConfigLock runs fn while no other process changes node.json. The daemon changes the disks in it, and commands the
+// choices.
 func (d Dir) WithConfigLock(fn func() error) error {
 	f, err := os.Open(string(d))
 	if err != nil {
@@ -117,7 +118,8 @@ func (d Dir) configure(edit func(*Config) error) (Config, error) {
 			return cfg, err
 		}
 	}
-	if err := errors.Join(CheckBind(cfg.Bind), CheckPeers(cfg.Peers), cfg.Limits.Validate(), cfg.Log.Validate()); err != nil {
+	if err := errors.Join(CheckBind(cfg.Bind), CheckPeers(cfg.Peers), cfg.Limits.Validate(),
+		cfg.Log.Validate()); err != nil {
 		return cfg, err
 	}
 	if err := CheckLocalAddress(cfg.Bind); err != nil {

@@ -85,7 +85,7 @@ func (d Dir) Write(name string, data []byte, mode os.FileMode) (err error) {
 	return d.Sync()
 }
 
-// Remove deletes a file, for good once it returns.
+// Remove deletes a file durably.
 func (d Dir) Remove(name string) error {
 	if err := os.Remove(d.Path(name)); err != nil {
 		return err
@@ -114,6 +114,7 @@ func (d Dir) Create() error {
 	return nil
 }
 
+// Lock prevents a second daemon from using the directory.
 func (d Dir) Lock() (unlock func() error, err error) {
 	f, err := os.OpenFile(d.Path(fileLock), os.O_CREATE|os.O_RDWR, 0o600)
 	if errors.Is(err, os.ErrNotExist) {
@@ -128,10 +129,10 @@ func (d Dir) Lock() (unlock func() error, err error) {
 	return f.Close, nil
 }
 
-// retired is where the files of a node are that the cluster went on without, but for its objects.
+// retired prefixes the directories that keep an evicted node's files, except its shards.
 const retired = "superseded"
 
-// Retire makes the directory that of a new node. It keeps the shards, which may be the only ones left of some objects.
+// Retire prepares the directory for a new join. It keeps the shards, which may be the last of some objects.
 func (d Dir) Retire() error {
 	to := Dir(d.Path(retired + "-" + time.Now().UTC().Format("20060102T150405.000")))
 	if err := to.Create(); err != nil {

@@ -76,7 +76,7 @@ func (d Disk) Spec(own Dir) shard.DiskSpec {
 	return shard.DiskSpec{Dir: filepath.Join(d.Dir, ShardDir), ID: d.ID, Leaving: d.Leaving}
 }
 
-// DiskSpecs returns the node's disks. A node that was made without --disk has one, and needs no list.
+// DiskSpecs returns the node's disks, or nil for a node that was created without --disk.
 func (c Config) DiskSpecs(own Dir) (out []shard.DiskSpec) {
 	for _, d := range c.Disks {
 		out = append(out, d.Spec(own))
@@ -84,7 +84,7 @@ func (c Config) DiskSpecs(own Dir) (out []shard.DiskSpec) {
 	return out
 }
 
-// RelocateDisks applies the places at which disks are mounted now.
+// RelocateDisks records the current mount points of disks.
 func (c *Config) RelocateDisks(dirs []string) error {
 	for _, dir := range dirs {
 		id, err := shard.DiskID(vfs.OS{}, filepath.Join(dir, ShardDir), c.Node)
@@ -93,7 +93,8 @@ func (c *Config) RelocateDisks(dirs []string) error {
 		}
 		i := slices.IndexFunc(c.Disks, func(d Disk) bool { return d.ID == id })
 		if i < 0 {
-			return fmt.Errorf("--disk %s: it is not one of this node's disks: start the node without it, and then use `hive disk add %s`", dir, dir)
+			return fmt.Errorf("--disk %s: it is not one of this node's disks: start the node without it, and then use `hive disk add %s`",
+				dir, dir)
 		}
 		c.Disks[i].Dir = dir
 	}

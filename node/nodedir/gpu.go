@@ -20,7 +20,7 @@ type GPU struct {
 // GPUs are those that an operator has named.
 type GPUs []GPU
 
-// ParseGPUs reads what String writes. Limits.check says whether the parts are valid.
+// ParseGPUs parses the output of String. It does not validate the parts.
 func ParseGPUs(text string) (out GPUs, err error) {
 	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' }) {
 		family, address, ok := strings.Cut(strings.ToLower(word), "@")
@@ -53,7 +53,8 @@ func (all GPUs) Addresses() (out []string) {
 func (all GPUs) Validate() error {
 	for i, g := range all {
 		if !slices.Contains(ec2.GPUFamilies(), g.Family) {
-			return fmt.Errorf("%w: %q is not a GPU instance family: specify one of %s", cluster.ErrBadInput, g.Family, strings.Join(ec2.GPUFamilies(), ", "))
+			return fmt.Errorf("%w: %q is not a GPU instance family: specify one of %s",
+				cluster.ErrBadInput, g.Family, strings.Join(ec2.GPUFamilies(), ", "))
 		}
 		if err := vfio.CheckAddress(g.Address); err != nil {
 			return fmt.Errorf("%w: %w: `lspci -D` lists the devices", cluster.ErrBadInput, err)

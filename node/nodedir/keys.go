@@ -30,7 +30,8 @@ func (d Dir) WriteKeyMaterial(e KeyMaterial) error {
 	)
 }
 
-// ReadKeys returns the keys of a file, which has one a line. The first one is in use. There are others while keys are rotated.
+// ReadKeys returns the keys of a file, which has one a line. The first one is in use. There are others while keys are
+// rotated.
 func (d Dir) ReadKeys(name string) (keys [][]byte, err error) {
 	raw, err := os.ReadFile(d.Path(name))
 	if err != nil {

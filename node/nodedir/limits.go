@@ -15,12 +15,13 @@ import (
 	"hive/vm/qemu"
 )
 
-// Limits says what guests a node can have, and how many, stored in node.json. Zero values are derived from the host.
+// Limits is a node's capacity for guests. Zero values are derived from the host.
 type Limits struct {
 	VCPUs     int   `json:"vcpus,omitempty"`      // total for instances
 	MemoryMiB int64 `json:"memory_mib,omitempty"` // total for instances
 	VXLANPort int   `json:"vxlan_port,omitempty"` // UDP port of the tunnels between nodes
-	// Emulate are architectures that guests can have besides the host's. Nil comes from earlier versions, which took all hosts for x86_64.
+	// Emulate are architectures that guests can have besides the host's. Nil comes from earlier versions, which took
+	// all hosts for x86_64.
 	Emulate []string `json:"emulate,omitzero"`
 	GPUs    GPUs     `json:"gpus,omitempty"`
 }
@@ -32,8 +33,8 @@ const (
 	DefaultVXLANPort = 4789
 )
 
-// WithDefaults derives missing limits from the host. Each core is counted four times and memory once. A fifth of the memory,
-// but at least 1 GiB, stays for the host itself and for the cache of volumes, which uses an eighth at most.
+// WithDefaults derives missing limits from the host. Each core is counted four times and memory once. A fifth of the
+// memory, but at least 1 GiB, stays for the host itself and for the cache of volumes, which uses an eighth at most.
 func (l Limits) WithDefaults() (Limits, error) {
 	if l.VCPUs == 0 {
 		l.VCPUs = vcpusPerCore * runtime.NumCPU()
@@ -62,8 +63,8 @@ func (l Limits) ForNewNode() Limits {
 	return l
 }
 
-// Archs returns what the node tells the others of its guests' architectures. That is nothing on a host that runs x86_64 alone. An architecture whose
-// emulator is missing is left out, with the error.
+// Archs returns the guest architectures to advertise, or nil if that is only x86_64. An architecture whose emulator is
+// missing is omitted and reported in the error.
 func (l Limits) Archs(ctx context.Context) (out []string, err error) {
 	out = []string{qemu.HostArch()}
 	for _, arch := range l.Emulate {

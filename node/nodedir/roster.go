@@ -12,7 +12,7 @@ import (
 type SavedRoster struct {
 	cluster.Roster
 	Signed *cluster.SignedRoster `json:"signed"` // nil until the node has seen itself in its state
-	// Sum is the checksum of Roster. With a damaged key hash, a member would take itself for replaced and stop for good.
+	// Sum is the checksum of Roster. With a corrupt key hash, a member would consider itself replaced and stop forever.
 	Sum uint32 `json:"crc32"`
 }
 

@@ -11,8 +11,7 @@ import (
 	"hive/shard"
 )
 
-// announceCapacity tells the other nodes how much this one can hold. It does so only when that has changed by a twentieth, or the disks have become
-// full or no longer are.
+// announceCapacity gossips this node's capacity and free space when they change by 5%, or to or from full.
 func (s *Shards) announceCapacity(ctx context.Context, store *shard.Store) error {
 	for {
 		h := store.Health()
@@ -21,13 +20,14 @@ func (s *Shards) announceCapacity(ctx context.Context, store *shard.Store) error
 		self, ok := s.cfg.Gossip.Member(s.cfg.Node)
 		least := capacity / 50
 		if self.Meta.Holds > 0 && self.Meta.Disk == 0 {
-			least *= 2 // a full node takes places again only when it has some room
+			least *= 2 // hysteresis for a full node
 		}
 		if errors.Is(h.Refuses, shard.ErrDiskFull) || free < least {
 			free = 0
 		}
 		differs := func(a, b int64) bool { return max(a, b)-min(a, b) > capacity/20 }
-		if known := self.Meta; ok && h.Total > 0 && (differs(known.Holds, capacity) || differs(known.Disk, free) || (known.Disk == 0) != (free == 0)) {
+		if known := self.Meta; ok && h.Total > 0 &&
+			(differs(known.Holds, capacity) || differs(known.Disk, free) || (known.Disk == 0) != (free == 0)) {
 			if err := s.cfg.Announce(func(m *gossip.Meta) { m.Holds, m.Disk = capacity, free }); err != nil && ctx.Err() == nil {
 				s.cfg.Log.Debug("cannot publish this node's free space yet", "err", err)
 			}
@@ -40,13 +40,13 @@ func (s *Shards) announceCapacity(ctx context.Context, store *shard.Store) error
 	}
 }
 
-// capacityOf returns how many bytes of shards a node can hold, as it tells, or 0.
+// capacityOf returns a node's advertised capacity in bytes, or 0.
 func (s *Shards) capacityOf(node fsm.NodeID) int64 {
 	m, _ := s.cfg.Gossip.Member(node)
 	return m.Meta.Holds
 }
 
-// acceptsSlots reports whether a node is alive and has room for further shards.
+// acceptsSlots reports whether a node is alive and has free space.
 func (s *Shards) acceptsSlots(node fsm.NodeID) bool {
 	m, ok := s.cfg.Gossip.Member(node)
 	return s.cfg.Gossip.Alive(node) && !(ok && m.Meta.Holds > 0 && m.Meta.Disk == 0)

@@ -21,7 +21,8 @@ func (s *Shards) AwaitTable(ctx context.Context, propose func(context.Context, f
 		there := false
 		var plan *fsm.InstallPartitions
 		err := s.cfg.Control.View(func(v *fsm.View) (err error) {
-			if _, there = fsm.PartitioningOf(v); !there && s.cfg.Control.IsLeader() && (s.knowsSizes(v) || time.Since(began) > capacityTimeout) {
+			if _, there = fsm.PartitioningOf(v); !there && s.cfg.Control.IsLeader() &&
+				(s.knowsSizes(v) || time.Since(began) > capacityTimeout) {
 				plan, err = s.planPartitions(v)
 			}
 			return err
@@ -53,7 +54,8 @@ func (s *Shards) planPartitions(v *fsm.View) (*fsm.InstallPartitions, error) {
 	return shard.PlanFirst(nodes, shard.ProfileFor(len(nodes)), c.Partitions)
 }
 
-// capacityTimeout is how long a new cluster waits until it knows how much its nodes can hold. Without that, all count as equal.
+// capacityTimeout is how long a new cluster waits until it knows how much its nodes can hold. Without that, all count
+// as equal.
 const capacityTimeout = 10 * time.Second
 
 // knowsSizes reports whether every node that keeps objects has said how much it can hold.

@@ -40,8 +40,8 @@ type Logs struct {
 // NewLogs returns a new Logs.
 func NewLogs(cfg LogsConfig) *Logs { return &Logs{cfg: cfg} }
 
-// Accepts reports whether a node gets new instances, and new copies of volumes' logs: it is not being drained, and has not left the cluster. takes
-// reads no state, because its callers may be reading it.
+// Accepts reports whether a node gets new instances, and new copies of volumes' logs: it is not being drained, and has
+// not left the cluster. takes reads no state, because its callers may be reading it.
 func (l *Logs) Accepts(node fsm.NodeID, alive bool) (instances, logs bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,12 +57,12 @@ const (
 	logMoves = 4
 	// healthTimeout limits the wait for the free space of the nodes.
 	healthTimeout = 2 * time.Second
-	// logPause combines the changes of the volumes that are looked at while logs move.
+	// logPause debounces changes of volumes while logs move.
 	logPause = 500 * time.Millisecond
 )
 
-// Run has the logs of volumes move away from nodes that are lost or drained, and has missing copies made. The control
-// group's leader plans, and the owners of the volumes do the work.
+// Run moves log replicas off lost or drained nodes and replaces missing ones. The control group's leader plans, and the
+// volumes' owners do the work.
 func (l *Logs) Run(ctx context.Context) error {
 	return follow.Loop("volume-log-placement", l.cfg.Control, l.cfg.Log, func(ctx context.Context) error {
 		for ctx.Err() == nil {
@@ -111,11 +111,13 @@ func (l *Logs) planLogs(ctx context.Context) (status ebs.LogCare, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	for _, plan := range plans {
-		if err := l.cfg.Control.Propose(ctx, plan); err != nil && !errors.Is(err, fsm.ErrConflict) && !errors.Is(err, fsm.ErrNotFound) {
+		if err := l.cfg.Control.Propose(ctx, plan); err != nil && !errors.Is(err, fsm.ErrConflict) &&
+			!errors.Is(err, fsm.ErrNotFound) {
 			return status, err
 		}
 		if plan.Move != nil {
-			l.cfg.Log.Info("adding a volume log replica on another node", "volume", plan.ID, "to", plan.Move.To, "from", plan.Move.From)
+			l.cfg.Log.Info("adding a volume log replica on another node",
+				"volume", plan.ID, "to", plan.Move.To, "from", plan.Move.From)
 		}
 	}
 	return status, nil
@@ -151,7 +153,7 @@ func (l *Logs) hosts(v *fsm.View) (out []ebs.Host) {
 	return out
 }
 
-// queryFreeSpace asks the living members whether their disks have room for logs.
+// queryFreeSpace records which live members lack space for another log.
 func (l *Logs) queryFreeSpace(ctx context.Context) error {
 	var hosts []ebs.Host
 	if err := l.cfg.Control.View(func(v *fsm.View) error { hosts = l.hosts(v); return nil }); err != nil {
@@ -184,19 +186,24 @@ func (l *Logs) setFull(full map[fsm.NodeID]bool) {
 	l.full = full
 }
 
-// hasFreeSpace reports whether a node can take another log. It must have told of its disk, and the disk must not be full, fail or hang.
+// hasFreeSpace reports whether a node can take another log: its disk is known, and not full, failing or hung.
 func hasFreeSpace(h admin.NodeHealth) bool {
 	bad := func(t admin.Trouble) bool {
-		return t.Volume == "" && slices.Contains([]string{admin.TroubleDiskHangs, admin.TroubleDiskFull, admin.TroubleDisk}, t.Kind)
+		return t.Volume == "" && slices.Contains([]string{admin.TroubleDiskHangs, admin.TroubleDiskFull,
+			admin.TroubleDisk}, t.Kind)
 	}
-	return h.Error == "" && h.Disk != nil && h.Disk.Free-h.Disk.Reserve > h.Disk.Reserve/4 && !slices.ContainsFunc(h.Troubles, bad)
+	return h.Error == "" && h.Disk != nil && h.Disk.Free-h.Disk.Reserve > h.Disk.Reserve/4 &&
+		!slices.ContainsFunc(h.Troubles, bad)
 }
 
-// Status tells operators which volumes' logs are not where they should be.
+// Status counts the logs with missing or misplaced replicas.
 func (l *Logs) Status(v *fsm.View) *admin.VolumeLogs {
 	_, status := ebs.PlanMoves(v, l.hosts(v), 0)
 	if status == (ebs.LogCare{}) {
 		return nil
 	}
-	return &admin.VolumeLogs{Lacking: status.Lacking, Leaving: status.Leaving, Moving: status.Moving, Waiting: status.Waiting, Homeless: status.Homeless}
+	return &admin.VolumeLogs{
+		Lacking: status.Lacking, Leaving: status.Leaving, Moving: status.Moving, Waiting: status.Waiting,
+		Homeless: status.Homeless,
+	}
 }

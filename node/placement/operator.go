@@ -20,7 +20,7 @@ func (s *Shards) Trouble() error {
 	return nil
 }
 
-// Places counts the places in the partition table.
+// Places counts the shard slots.
 func (s *Shards) Places() *admin.Places {
 	store := s.cfg.Store.Load()
 	if store == nil {
@@ -114,14 +114,16 @@ func (s *Shards) HeldBy(node fsm.NodeID) (out operator.Holdings, err error) {
 	return out, err
 }
 
-// Placement reads the partition table from the state. The bytes are those of this node's places, and so an estimate for the others.
+// Placement reads the partition table from the state. Bytes is extrapolated from this node's slots.
 func (s *Shards) Placement(v *fsm.View, desired fsm.Placing) (out admin.Placement, err error) {
 	table, err := shard.LoadTable(v)
 	if err != nil {
 		return out, err
 	}
 	members := objectNodes(v)
-	moves, after := shard.Forecast(table, members, shard.Spreading{Even: desired.Spread, Drained: desired.Drained, Free: s.acceptsSlots})
+	moves, after := shard.Forecast(table, members, shard.Spreading{
+		Even: desired.Spread, Drained: desired.Drained, Free: s.acceptsSlots,
+	})
 	load, replaced := table.Load(), fsm.PlacingOf(v).Replaced
 	out.Growth = growthOf(table, v)
 	if table.Cold != nil {
@@ -136,7 +138,10 @@ func (s *Shards) Placement(v *fsm.View, desired fsm.Placing) (out admin.Placemen
 		}
 	}
 	for _, m := range members {
-		x := admin.PlacementNode{Node: m.ID, Zone: m.Zone, Places: load[m.ID], After: after[m.ID], Without: slices.Contains(desired.Drained, m.ID)}
+		x := admin.PlacementNode{
+			Node: m.ID, Zone: m.Zone, Places: load[m.ID], After: after[m.ID],
+			Without: slices.Contains(desired.Drained, m.ID),
+		}
 		if seen, ok := s.cfg.Gossip.Member(m.ID); ok && seen.Meta.Holds > 0 {
 			x.Holds, x.Free = seen.Meta.Holds, seen.Meta.Disk
 		}
@@ -156,7 +161,10 @@ func (s *Shards) Scrub(ctx context.Context) (admin.Scrub, error) {
 		return admin.Scrub{}, err
 	}
 	r, err := store.Scrub(ctx)
-	return admin.Scrub{Records: r.Records, Bytes: r.Bytes, Rotten: r.Rotten, Missing: r.Missing, Mended: r.Mended, Failed: r.Failed, Orphans: r.Orphans}, err
+	return admin.Scrub{
+		Records: r.Records, Bytes: r.Bytes, Rotten: r.Rotten, Missing: r.Missing, Mended: r.Mended, Failed: r.Failed,
+		Orphans: r.Orphans,
+	}, err
 }
 
 // growthOf returns the profile that a cluster could have by now, or "".

@@ -72,7 +72,9 @@ func (s *Shards) Run(ctx context.Context) error {
 }
 
 // watchTable calls tend whenever the partition table or the leader may have changed, until ctx ends.
-func (s *Shards) watchTable(ctx context.Context, store *shard.Store, step func(context.Context, *shard.Store, *shard.Table) error) error {
+func (s *Shards) watchTable(
+	ctx context.Context, store *shard.Store, step func(context.Context, *shard.Store, *shard.Table) error,
+) error {
 	return follow.Loop("shard-placement", s.cfg.Control, s.cfg.Log, func(ctx context.Context) error {
 		table, err := store.Table()
 		if err != nil {
@@ -82,7 +84,7 @@ func (s *Shards) watchTable(ctx context.Context, store *shard.Store, step func(c
 	}, fsm.PlacementTables...).Run(ctx)
 }
 
-// assignSlots gives vacant places to live members that keep objects, and moves others as operators want.
+// assignSlots assigns vacant slots to live storage nodes, and otherwise rebalances.
 func (s *Shards) assignSlots(ctx context.Context, table *shard.Table, absent *downtimes) error {
 	var members []shard.Node
 	var desired fsm.Placing
@@ -93,7 +95,7 @@ func (s *Shards) assignSlots(ctx context.Context, table *shard.Table, absent *do
 	if err != nil {
 		return err
 	}
-	away := absent.overdue(members, s.cfg.Gossip.Alive, time.Now(), s.cfg.Tuning()) // every node counts, for any can become the leader
+	away := absent.overdue(members, s.cfg.Gossip.Alive, time.Now(), s.cfg.Tuning()) // on every node: any may lead next
 	if !s.cfg.Control.IsLeader() {
 		return nil
 	}
@@ -102,7 +104,7 @@ func (s *Shards) assignSlots(ctx context.Context, table *shard.Table, absent *do
 	}
 	free := func(id fsm.NodeID) bool { return s.acceptsSlots(id) && !slices.Contains(desired.Drained, id) }
 	plan := shard.PlanFill(table, members, free)
-	if plan == nil { // a place on a node that is to keep no objects is better than none
+	if plan == nil { // a slot on a drained node is better than none
 		plan = shard.PlanFill(table, members, s.acceptsSlots)
 	}
 	if plan == nil && !desired.Paused {
@@ -117,12 +119,13 @@ func (s *Shards) assignSlots(ctx context.Context, table *shard.Table, absent *do
 	if err := cluster.Propose(ctx, s.cfg.Control, plan); err != nil {
 		return err
 	}
-	s.cfg.Log.Info("a node was removed or is still down; reassigning its shard slots to eligible nodes", "partitions", len(plan.Fills))
+	s.cfg.Log.Info("a node was removed or is still down; reassigning its shard slots to eligible nodes",
+		"partitions", len(plan.Fills))
 	return nil
 }
 
-// rebalance begins the next moves between living nodes. It removes from the operators' wishes what is fulfilled: that the places are spread,
-// and nodes that have left, because another one may get the name.
+// rebalance starts the next moves between live nodes. It clears completed requests, and those for removed nodes, whose
+// names may be reused.
 func (s *Shards) rebalance(ctx context.Context, table *shard.Table, members []shard.Node, desired fsm.Placing) error {
 	left := func(id fsm.NodeID) bool {
 		return !slices.ContainsFunc(members, func(m shard.Node) bool { return m.ID == id })
@@ -138,14 +141,14 @@ func (s *Shards) rebalance(ctx context.Context, table *shard.Table, members []sh
 		return nil
 	}
 	plan, busy := shard.PlanMoves(table, members, want)
-	if !busy && !desired.Spread && len(back) > 0 { // nodes that were replaced get places again, and nothing else moves
+	if !busy && !desired.Spread && len(back) > 0 { // replaced nodes get slots again, and nothing else moves
 		want.Even, want.To = true, back
 		plan, busy = shard.PlanMoves(table, members, want)
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.ProposeTimeout)
 	defer cancel()
 	if plan != nil {
-		// Writes of every node have to use the new places before the new nodes look for what they lack.
+		// Every node must write to the new slots before their owners scan for missing shards.
 		if err := s.cfg.Control.ProposeEverywhere(ctx, plan); err != nil {
 			return err
 		}
@@ -183,7 +186,7 @@ func objectNodes(v *fsm.View) (out []shard.Node) {
 // commitTime is how long a blob that was written to the nodes of an older table may take to get its record.
 const commitTime = 2 * time.Second
 
-// rebuildSlots rebuilds the shards of this node's new places, and then records that they are complete.
+// rebuildSlots rebuilds the shards of this node's new slots, and records their completion.
 func (s *Shards) rebuildSlots(ctx context.Context, store *shard.Store, table *shard.Table) error {
 	given := table.GivenTo(s.cfg.Node)
 	if len(given) == 0 {
@@ -205,13 +208,13 @@ func (s *Shards) rebuildSlots(ctx context.Context, store *shard.Store, table *sh
 	return nil
 }
 
-// ownedSlots notices when this node loses places.
+// ownedSlots detects when this node loses slots.
 type ownedSlots struct {
 	s    *Shards
 	held map[[2]int]bool // partition and place
 }
 
-// release deletes the shards of places that others have now. A restart forgets them: then the collection of orphans finds them.
+// release deletes the shards of lost slots. Those lost across a restart are left to the collection of orphans.
 func (l *ownedSlots) release(ctx context.Context, store *shard.Store, table *shard.Table) error {
 	held := map[[2]int]bool{}
 	for part, row := range table.Rows {
@@ -238,12 +241,13 @@ func (l *ownedSlots) release(ctx context.Context, store *shard.Store, table *sha
 	return nil
 }
 
-// downtimes knows since when members have been away, as far as this node has noticed. A restart forgets it, so that places are rather given
-// away too late than too early.
+// downtimes tracks since when members have been down. A restart resets it, so slots move late rather than early.
 type downtimes struct{ since map[fsm.NodeID]time.Time }
 
-// overdue returns the members that have been away for longer than the setting allows.
-func (a *downtimes) overdue(members []shard.Node, alive func(fsm.NodeID) bool, now time.Time, t *cluster.Tuning) (out []fsm.NodeID) {
+// overdue returns the members that have been down for longer than the setting allows.
+func (a *downtimes) overdue(
+	members []shard.Node, alive func(fsm.NodeID) bool, now time.Time, t *cluster.Tuning,
+) (out []fsm.NodeID) {
 	since := map[fsm.NodeID]time.Time{}
 	limit, enabled := t.Patience()
 	for _, m := range members {
@@ -263,9 +267,11 @@ func (a *downtimes) overdue(members []shard.Node, alive func(fsm.NodeID) bool, n
 	return out
 }
 
-// recordReplaced records whose places a plan gives to others, so that these nodes get some again when they are back. It reports whether it had
-// to.
-func (s *Shards) recordReplaced(ctx context.Context, table *shard.Table, plan *fsm.FillPartitions, desired fsm.Placing) (bool, error) {
+// recordReplaced records the nodes that lose slots in a plan, so that they get some when they return. It reports
+// whether there were new ones.
+func (s *Shards) recordReplaced(
+	ctx context.Context, table *shard.Table, plan *fsm.FillPartitions, desired fsm.Placing,
+) (bool, error) {
 	if plan == nil {
 		return false, nil
 	}

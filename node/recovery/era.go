@@ -19,20 +19,20 @@ import (
 	"hive/raftnode"
 )
 
-// fileRecovery has a recoveryOrder until it is carried out.
+// fileRecovery holds a pending recoveryOrder.
 const fileRecovery = "recovery.json"
 
-// recoveryOrder says how an era begins.
+// recoveryOrder describes how an era starts.
 type recoveryOrder struct {
 	Era   int64                      `json:"era"`
-	Heads map[fsm.GroupID]fsm.NodeID `json:"heads"` // whose log each group goes on with
+	Heads map[fsm.GroupID]fsm.NodeID `json:"heads"` // whose log each group continues with
 	Lost  []fsm.NodeID               `json:"lost"`
 	Seeds []string                   `json:"seeds"`          // gossip addresses of the survivors
-	Begun bool                       `json:"begun"`          // else the order is only known, and nothing follows from it
+	Begun bool                       `json:"begun"`          // committed; a prepared order has no effect
 	Done  map[fsm.GroupID]string     `json:"done,omitempty"` // where the group's old directory is
 }
 
-// Apply carries out an order to begin a new era. It continues where an earlier attempt was interrupted.
+// Apply executes a pending order on the closed groups and updates node. It resumes an interrupted attempt.
 func Apply(dir nodedir.Dir, node *nodedir.Config, groups []raftnode.Config, log *slog.Logger) error {
 	var order recoveryOrder
 	err := dir.ReadJSON(fileRecovery, &order)
@@ -100,7 +100,7 @@ func (c *Coordinator) Finish(ctx context.Context) error {
 	return errors.Join(err, c.cfg.Dir.Remove(fileRecovery))
 }
 
-// InOtherEra reports whether a node has not reached this node's era, as far as gossip tells.
+// InOtherEra reports whether gossip does not show a node in this node's era.
 func (c *Coordinator) InOtherEra(node fsm.NodeID) bool {
 	if c.cfg.Era == 0 || node == c.cfg.Node {
 		return false
@@ -109,7 +109,7 @@ func (c *Coordinator) InOtherEra(node fsm.NodeID) bool {
 	return !seen || m.Meta.Era != c.cfg.Era
 }
 
-// Run notices that others have begun a later era.
+// Run watches gossip for a later era, and then restarts or evicts this node.
 func (c *Coordinator) Run(ctx context.Context) error {
 	for {
 		changed := c.cfg.Gossip.Changed()
@@ -121,7 +121,8 @@ func (c *Coordinator) Run(ctx context.Context) error {
 			if err == nil || ctx.Err() != nil {
 				return nil // the node ends
 			}
-			c.cfg.Log.Warn("this node cannot join the cluster's new recovery generation yet", "era", m.Meta.Era, "told_by", m.Node, "err", err)
+			c.cfg.Log.Warn("this node cannot join the cluster's new recovery generation yet",
+				"era", m.Meta.Era, "told_by", m.Node, "err", err)
 		}
 		select {
 		case <-changed:
@@ -137,17 +138,17 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	}
 }
 
-// errEraPending is the answer of a node that cannot say yet who belongs to its era.
+// errEraPending means that a peer does not know the members of its era yet.
 var errEraPending = errors.New("its membership is not known yet")
 
-// enterEra follows into the era of another node if the cluster still lists this node. Otherwise this node ends for good, because its
-// data is that of a cluster that does not exist any more.
+// enterEra joins another node's era if the cluster still lists this node. Otherwise it evicts this node, whose data
+// belongs to a cluster that no longer exists.
 func (c *Coordinator) enterEra(ctx context.Context, member gossip.Member) error {
 	var order recoveryOrder
 	if err := c.cfg.Dir.ReadJSON(fileRecovery, &order); err == nil && order.Era == member.Meta.Era {
 		return c.startEra(order)
 	}
-	// The roster also tells this node from a replacement with its name. Older versions answer only the question below.
+	// The roster also distinguishes this node from a replacement of the same name. Older versions only serve /era.
 	if _, err := c.cfg.Guard.CheckRosters(ctx, []string{member.Meta.Addr}); err != nil || c.cfg.Guard.Evicted() {
 		return err
 	}
@@ -169,7 +170,7 @@ func (c *Coordinator) enterEra(ctx context.Context, member gossip.Member) error 
 	return nil
 }
 
-// startEra has the node begin again in the order's era.
+// startEra commits the order and restarts the node.
 func (c *Coordinator) startEra(order recoveryOrder) error {
 	order.Begun = true
 	if err := c.cfg.Dir.WriteJSON(fileRecovery, order); err != nil {
@@ -179,7 +180,7 @@ func (c *Coordinator) startEra(order recoveryOrder) error {
 	return nil
 }
 
-// eraMembers is the answer of GET /era: who belongs to the era that this node's state knows.
+// eraMembers is the response to GET /era.
 type eraMembers struct {
 	Era     int64        `json:"era"`
 	Members []fsm.NodeID `json:"members"`

@@ -17,7 +17,7 @@ import (
 	"hive/shard"
 )
 
-// logEnds is the answer of GET /recovery: where this node's logs end, and whom it believes to lead.
+// logEnds is the response to GET /recovery: the ends of a node's logs and the leaders it knows.
 type logEnds struct {
 	Node   fsm.NodeID                        `json:"node_id"`
 	Gossip string                            `json:"gossip"`
@@ -118,12 +118,13 @@ func (c *Coordinator) awaitSuspects(ctx context.Context) error {
 		case <-changed:
 		case <-time.After(time.Second): // a suspicion ends without a signal
 		case <-ctx.Done():
-			return fmt.Errorf("%s responds only intermittently: fix its network connection, or stop it", c.cfg.Gossip.Members()[i].Node)
+			return fmt.Errorf("%s responds only intermittently: fix its network connection, or stop it",
+				c.cfg.Gossip.Members()[i].Node)
 		}
 	}
 }
 
-// Plan tells how the cluster can go on without its quorum.
+// Plan describes how the cluster can continue without its quorum.
 func (c *Coordinator) Plan(ctx context.Context) (out admin.Recovery, err error) {
 	survivors, lost, err := c.settledSurvey(ctx)
 	if err != nil {

@@ -76,7 +76,7 @@ const (
 	followPause = time.Second
 )
 
-// Begin has the survivors begin a new era without the lost nodes, which must be those that the operator was told of.
+// Begin starts a new era on all survivors. lost must match the plan that the operator has confirmed.
 func (c *Coordinator) Begin(ctx context.Context, lost []fsm.NodeID) error {
 	plan, err := c.Plan(ctx)
 	if err != nil {
@@ -101,7 +101,7 @@ func (c *Coordinator) Begin(ctx context.Context, lost []fsm.NodeID) error {
 	for _, s := range survivors {
 		order.Seeds = append(order.Seeds, s.Gossip)
 	}
-	// Nothing follows from an order until it is begun, so a failure here leaves the cluster as it is.
+	// Two phases: a prepared order has no effect, so a failure in the first leaves the cluster unchanged.
 	for _, begin := range []bool{false, true} {
 		order.Begun = begin
 		for _, s := range survivors {
@@ -120,10 +120,11 @@ func (c *Coordinator) Begin(ctx context.Context, lost []fsm.NodeID) error {
 	return c.startEra(order)
 }
 
-// detectionTimeout is how long a survivor has to notice by itself that others are lost. Nodes do not notice it at the same moment.
+// detectionTimeout is how long a survivor has to notice by itself that others are lost. Nodes do not notice it at the
+// same moment.
 const detectionTimeout = 20 * time.Second
 
-// sendOrder gives an order to another survivor. It asks again while that refuses to keep it. An order to begin is given once, as all have agreed.
+// sendOrder sends an order to a survivor. A refused prepare is retried; the commit is sent once, as all have agreed.
 func (c *Coordinator) sendOrder(ctx context.Context, node fsm.NodeID, order recoveryOrder) error {
 	for end := time.Now().Add(detectionTimeout); ; {
 		err := httpjson.Post(ctx, c.cfg.Client, "https://"+string(node)+"/recovery", order, nil)
@@ -138,7 +139,7 @@ func (c *Coordinator) sendOrder(ctx context.Context, node fsm.NodeID, order reco
 	}
 }
 
-// serveOrder keeps another survivor's order, or begins with it. It refuses one that this node knows to be wrong.
+// serveOrder prepares or commits another survivor's order, unless it contradicts this node's view.
 func (c *Coordinator) serveOrder(w http.ResponseWriter, r *http.Request) {
 	var order recoveryOrder
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<20)).Decode(&order)

@@ -8,7 +8,8 @@ import (
 	"hive/node/cluster"
 )
 
-// certificates rotates the certificates of the nodes, with their private keys. The old ones stay valid until they end, or until the CA rotates.
+// certificates rotates the certificates of the nodes, with their private keys. The old ones stay valid until they end,
+// or until the CA rotates.
 type certificates struct {
 	noWork
 	ro *Rotator
@@ -26,7 +27,8 @@ func (x certificates) Describe(_ fsm.Cluster, k *admin.Key) {
 	k.Fingerprint = fingerprint(x.ro.cfg.Certificate().Leaf.Raw)
 }
 
-// authorities rotates the CA. Once nodes have certificates of the new one, join tokens of the old one are worth nothing, because they name it.
+// authorities rotates the CA. Once nodes have certificates of the new one, join tokens of the old one are worth
+// nothing, because they name it.
 type authorities struct {
 	noWork
 	ro *Rotator

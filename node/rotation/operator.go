@@ -67,8 +67,9 @@ func (ro *Rotator) Keys(ctx context.Context) ([]admin.Key, error) {
 		if r.Step != fsm.KeySettled {
 			steps := strategy.Steps()
 			key.Rotation = &admin.KeyRotation{
-				Began: r.Began, Step: keyStepText(r.Step), Done: max(slices.Index(steps, r.Step), 0), Of: len(steps), Waits: []fsm.NodeID{}, Down: []fsm.NodeID{}, Until: graceEnd(r),
-				Again: r.Again, KeepsSessions: keepsSessions(kind, r),
+				Began: r.Began, Step: keyStepText(r.Step), Done: max(slices.Index(steps, r.Step), 0), Of: len(steps),
+				Waits: []fsm.NodeID{}, Down: []fsm.NodeID{}, Until: graceEnd(r), Again: r.Again,
+				KeepsSessions: keepsSessions(kind, r),
 			}
 		}
 		if r.Running() {

@@ -7,7 +7,7 @@ import (
 	"hive/fsm"
 )
 
-// pageSize is how many data keys are looked at between two log entries, at most.
+// pageSize is the maximum number of data keys in one log entry.
 const pageSize = 512
 
 // foundKey is a data key in a record.
@@ -44,8 +44,8 @@ func (r resealer) run(ctx context.Context) error {
 	}
 }
 
-// anyLeft looks for a key that is not sealed again yet. It reads all pages in one view. With a view for each, it would miss an object that moves to a
-// page that was read already: by a rename, or because a newer version is deleted.
+// anyLeft reports whether a key still needs resealing. It reads all pages in one view. Otherwise it would miss an
+// object that moves to an earlier page, by a rename or the deletion of a newer version.
 func (r resealer) anyLeft(ctx context.Context) (left bool, err error) {
 	err = r.view(func(v *fsm.View) error {
 		for from := new(fsm.SealedPlace); from != nil && !left; {
@@ -63,7 +63,8 @@ func (r resealer) anyLeft(ctx context.Context) (left bool, err error) {
 	return left, err
 }
 
-// pass seals the keys of each page with one command, and returns how many there were. No view is open while a command is applied.
+// pass seals the keys of each page with one command, and returns how many there were. No view is open while a command
+// is applied.
 func (r resealer) pass(ctx context.Context) (count int, err error) {
 	for from := new(fsm.SealedPlace); from != nil; {
 		var batch *fsm.Reseal
@@ -85,7 +86,7 @@ func (r resealer) pass(ctx context.Context) (count int, err error) {
 	return count, nil
 }
 
-// page returns the command for the keys from a place on, and the place of the next page. That is nil behind the last one.
+// page returns the command for the keys at from, and the position of the next page, or nil after the last.
 func (r resealer) page(v *fsm.View, from fsm.SealedPlace) (batch *fsm.Reseal, next *fsm.SealedPlace, err error) {
 	var found []foundKey
 	fsm.DataKeysFrom(v, r.class, from, func(at fsm.SealedPlace, x fsm.SealedValue) bool {

@@ -83,19 +83,17 @@ func (ro *Rotator) Register(mux *http.ServeMux) {
 // retryEvery is the pause before a failed step is retried.
 const retryEvery = 2 * time.Second
 
-// strategyFor rotates one kind of keys. All kinds go through the same steps, which are recorded in the control group. Each node does what a step asks
-// of it, and the leader begins the next step once all members have. So a node that is down keeps a rotation where it is, and any leader can go on.
+// strategy rotates one kind of key.
 type strategy interface {
 	// Steps returns the steps of this kind after KeyWanted.
 	Steps() []fsm.KeyStep
-	// Enter changes the records as the step r.Step begins. Only the leader calls it.
+	// Enter updates the records when r.Step starts. Only the leader calls it.
 	Enter(d *fsm.Draft, c *fsm.Cluster, r *fsm.KeyRotation) error
-	// Apply gives this node the keys that the records ask for, durably. It may be called again.
+	// Apply durably installs the keys that the records require on this node. It is idempotent.
 	Apply(ctx context.Context, c fsm.Cluster, r fsm.KeyRotation) error
-	// Work is what the leader does before a step ends, besides waiting for the nodes. It returns how long the next look can wait, or 0 if nothing is
-	// left to do.
+	// Work is the leader's task in a step. It returns the delay until the next call, or 0 when it is done.
 	Work(ctx context.Context, r fsm.KeyRotation) (time.Duration, error)
-	// Describe adds what people want to know of the key in use.
+	// Describe adds details of the current key.
 	Describe(c fsm.Cluster, k *admin.Key)
 }
 
@@ -129,13 +127,13 @@ type nodeKeys struct {
 	Ends    int64                      `json:"ends"` // when its certificate ends, in Unix seconds
 }
 
-// keyReached says which step of a rotation a node has carried out.
+// keyReached identifies the rotation step that a node has applied.
 type keyReached struct {
 	ID   string      `json:"id"`
 	Step fsm.KeyStep `json:"step"`
 }
 
-// appliedSteps are the steps that this node has carried out.
+// appliedSteps are the steps that this node has applied.
 type appliedSteps struct {
 	mu      sync.Mutex // guards reached
 	reached map[fsm.KeyKind]keyReached
@@ -166,7 +164,7 @@ func (ro *Rotator) serveKeys(w http.ResponseWriter, _ *http.Request) {
 	httpjson.Write(w, ro.cfg.Log, ro.ownKeys())
 }
 
-// keyRecords is what the state says of keys.
+// keyRecords are the records that concern rotations.
 type keyRecords struct {
 	cluster   fsm.Cluster
 	rotations map[fsm.KeyKind]fsm.KeyRotation
@@ -186,16 +184,18 @@ func (ro *Rotator) keyRecords() (out keyRecords, err error) {
 	return out, err
 }
 
-// Pauses before the next look at a rotation that runs. Between them, changes of the state and of gossip lead to a look at once.
+// Polling intervals during a rotation. Changes of the state or of gossip trigger a pass at once.
 const (
 	pollEvery     = 250 * time.Millisecond // all nodes are alive, so they are about to be ready
 	pollWhileDown = 5 * time.Second
 )
 
-// Run has this node take part in the rotations of keys until ctx ends.
+// Run takes part in key rotations until ctx ends.
 func (ro *Rotator) Run(ctx context.Context) error {
 	for {
-		changed, led, seen := ro.cfg.Control.Changed(fsm.KeyRotations, fsm.ClusterTable), ro.cfg.Control.LeaderChanged(), ro.cfg.Gossip.Changed()
+		changed := ro.cfg.Control.Changed(fsm.KeyRotations, fsm.ClusterTable)
+		led := ro.cfg.Control.LeaderChanged()
+		seen := ro.cfg.Gossip.Changed()
 		pause, err := ro.reconcile(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, fsm.ErrConflict) {
 			ro.cfg.Log.Warn("key rotation is stalled; will retry", "err", err)
@@ -218,8 +218,8 @@ func (ro *Rotator) Run(ctx context.Context) error {
 	}
 }
 
-// reconcile carries out this node's part, and on the leader begins steps that are due. It returns how long the next look can wait, or 0 if no
-// rotation runs.
+// reconcile applies the current steps locally and, on the leader, starts those that are due. It returns the delay until
+// the next pass, or 0 if no rotation is running.
 func (ro *Rotator) reconcile(ctx context.Context) (pause time.Duration, err error) {
 	have, err := ro.keyRecords()
 	if err != nil {
@@ -242,7 +242,7 @@ func (ro *Rotator) reconcile(ctx context.Context) (pause time.Duration, err erro
 		return 0, errors.Join(errs...)
 	}
 	due := dueKeys(have)
-	if len(due) == 0 || !ro.cfg.Control.IsLeader() { // a change of leaders leads to the next look
+	if len(due) == 0 || !ro.cfg.Control.IsLeader() { // a new leader triggers the next pass
 		return 0, nil
 	}
 	reports := ro.queryMembers(ctx, have.members)
@@ -258,8 +258,10 @@ func (ro *Rotator) reconcile(ctx context.Context) (pause time.Duration, err erro
 	return pause, errors.Join(errs...)
 }
 
-// lead begins the next step of a rotation if all members have carried out the present one. It returns how long the next look can wait.
-func (ro *Rotator) lead(ctx context.Context, have keyRecords, reports map[fsm.NodeID]nodeKeys, kind fsm.KeyKind) (time.Duration, error) {
+// lead starts the next step once all members have applied the current one. It returns the delay until the next pass.
+func (ro *Rotator) lead(
+	ctx context.Context, have keyRecords, reports map[fsm.NodeID]nodeKeys, kind fsm.KeyKind,
+) (time.Duration, error) {
 	r := have.rotations[kind]
 	if r.Running() {
 		waits := pendingMembers(reports, have.members, kind, r)
@@ -276,8 +278,8 @@ func (ro *Rotator) lead(ctx context.Context, have keyRecords, reports map[fsm.No
 	return pollEvery, ro.advance(ctx, kind, have.cluster.Rev, r)
 }
 
-// dueKeys returns the rotations that are to go on: those that run, or else the first that waits for its turn. So the new key of one kind is never
-// protected by the old key of another.
+// dueKeys returns the running rotations, or else the first queued one. So the new key of one kind is never protected by
+// the old key of another.
 func dueKeys(have keyRecords) (due []fsm.KeyKind) {
 	wanted, busy := []fsm.KeyKind(nil), false
 	for _, k := range keyKinds() {
@@ -323,8 +325,10 @@ func (ro *Rotator) queryMembers(ctx context.Context, members []fsm.NodeID) map[f
 	return out
 }
 
-// pendingMembers returns the members that have not carried out a step.
-func pendingMembers(reports map[fsm.NodeID]nodeKeys, members []fsm.NodeID, kind fsm.KeyKind, r fsm.KeyRotation) []fsm.NodeID {
+// pendingMembers returns the members that have not applied a step.
+func pendingMembers(
+	reports map[fsm.NodeID]nodeKeys, members []fsm.NodeID, kind fsm.KeyKind, r fsm.KeyRotation,
+) []fsm.NodeID {
 	out := []fsm.NodeID{}
 	for _, id := range members {
 		if reports[id].Reached[kind] != (keyReached{r.ID, r.Step}) {
@@ -334,8 +338,8 @@ func pendingMembers(reports map[fsm.NodeID]nodeKeys, members []fsm.NodeID, kind 
 	return out
 }
 
-// advance begins the step after r.Step. It is refused with ErrConflict if a node has joined since the members were asked, for that one may not
-// have the key yet.
+// advance starts the step after r.Step. It fails with ErrConflict if a node has joined since the members were queried,
+// because that node may lack the key.
 func (ro *Rotator) advance(ctx context.Context, kind fsm.KeyKind, asked uint64, r fsm.KeyRotation) error {
 	return cluster.Update(ctx, ro.cfg.Control, func(d *fsm.Draft) error {
 		c, _ := fsm.ReadCluster(d)

@@ -18,8 +18,8 @@ import (
 	"hive/node/nodedir"
 )
 
-// sealKeys rotates the seal key. It is never in the records, which have only a digest of it. The leader makes the new key, and the other nodes ask
-// each other for it. Old logs and backups still need the old key, and whoever has both can read what was secret then.
+// sealKeys rotates the seal key. The records hold only its digest: the leader generates it, and the nodes fetch it from
+// each other. Old logs and backups still need the old key, which still reveals their secrets.
 type sealKeys struct{ ro *Rotator }
 
 func (sealKeys) Steps() []fsm.KeyStep {
@@ -29,7 +29,7 @@ func (sealKeys) Steps() []fsm.KeyStep {
 const (
 	// longestSession is how long the old key is needed to open session tokens: they last 36 hours at most.
 	longestSession = 37 * time.Hour
-	// maxInFlight is how long a change may be on its way to the log with a secret that was sealed before the nodes used the new key.
+	// maxInFlight is how long a proposal with a secret sealed by the old key may take to reach the log.
 	maxInFlight = 15 * time.Second
 )
 
@@ -53,7 +53,7 @@ func digestOf(key []byte) []byte {
 	return sum[:]
 }
 
-// install has this node use these keys, as seal.New takes them.
+// install stores and activates keys, in the format of seal.New.
 func (s sealKeys) install(keys []byte) error {
 	if err := s.ro.cfg.Dir.WriteKeys(nodedir.FileSeal, slices.Collect(slices.Chunk(keys, seal.KeySize))); err != nil {
 		return err
@@ -93,8 +93,8 @@ func (s sealKeys) Apply(ctx context.Context, _ fsm.Cluster, r fsm.KeyRotation) e
 	return nil // KeyWanted: the key of the last rotation stays
 }
 
-// fetch asks the other members for the new key. Their connection has its own keys, so whoever has only the old one does not see it. If all have
-// answered and none has it, the node that made it was lost before it could give it to another, and the leader makes a new one.
+// fetch gets the new key from another member over TLS, which the old key does not decrypt. If all members respond and
+// none has it, it was lost with the node that generated it, and the leader generates another.
 func (s sealKeys) fetch(ctx context.Context, r fsm.KeyRotation) ([]byte, error) {
 	have, err := s.ro.keyRecords()
 	if err != nil {
@@ -125,10 +125,10 @@ func (s sealKeys) fetch(ctx context.Context, r fsm.KeyRotation) ([]byte, error) 
 		return nil, errNoSealKey
 	}
 	s.ro.cfg.Log.Warn("the new seal key was lost with the node that generated it; generating another")
-	return nil, errors.Join(s.restart(ctx, r), fsm.ErrConflict) // the records have changed, and the next look goes by them
+	return nil, errors.Join(s.restart(ctx, r), fsm.ErrConflict) // the next pass reads the new records
 }
 
-// restart begins KeyAccept once more, with another key.
+// restart repeats KeyAccept with another key.
 func (s sealKeys) restart(ctx context.Context, r fsm.KeyRotation) error {
 	return cluster.Update(ctx, s.ro.cfg.Control, func(d *fsm.Draft) error {
 		have, _ := fsm.KeyRotations.Read(d, fsm.KeySeal)
@@ -173,7 +173,7 @@ func graceEnd(r fsm.KeyRotation) int64 {
 	}
 }
 
-// renewAll seals with the new key what the old one has sealed. It ends when a look at all records finds nothing.
+// renewAll reseals secrets with the new key until a full scan finds none left.
 func (s sealKeys) renewAll(ctx context.Context) error {
 	if err := s.ro.cfg.Registry.Reseal(ctx, s.ro.cfg.Sealer.Renew); err != nil {
 		return err
@@ -208,7 +208,7 @@ const (
 	renewBytes  = 256 << 10
 )
 
-// batch renews some values, and returns the place at which to go on.
+// batch reseals some values, and returns the position at which to continue.
 func (s sealKeys) batch(from fsm.SealedPlace) (out *fsm.Reseal, at fsm.SealedPlace, err error) {
 	out, size := &fsm.Reseal{}, 0
 	err = s.ro.cfg.Control.View(func(v *fsm.View) error {

@@ -13,7 +13,7 @@ import (
 	"hive/node/nodedir"
 )
 
-// settingsKeys rotates the key that signs the settings. A node believes a new one only if one that it believes already has signed it.
+// settingsKeys rotates the key that signs the settings. A node accepts a new one only if a trusted key has signed it.
 type settingsKeys struct {
 	noWork
 	ro *Rotator
@@ -55,7 +55,9 @@ func (s settingsKeys) Apply(_ context.Context, c fsm.Cluster, r fsm.KeyRotation)
 		if bytes.Equal(cfg.SigningKey, c.SigningKey) && bytes.Equal(cfg.OtherSigningKey, r.Known) {
 			return nil
 		}
-		return s.ro.cfg.Dir.RewriteConfig(func(cfg *nodedir.Config) { cfg.SigningKey, cfg.OtherSigningKey = c.SigningKey, r.Known })
+		return s.ro.cfg.Dir.RewriteConfig(func(cfg *nodedir.Config) {
+			cfg.SigningKey, cfg.OtherSigningKey = c.SigningKey, r.Known
+		})
 	})
 }
 

@@ -10,15 +10,15 @@ import (
 	"hive/node/cluster"
 )
 
-// storageKeys gives each account a new key, and seals the keys of volumes, snapshots and objects with it. The data stays as it is. The older keys
-// of an account stay too: something that was being written meanwhile may need them.
+// storageKeys creates a new key for each account and rewraps the data keys of volumes, snapshots and objects. Data is
+// not re-encrypted. Older account keys are kept, because concurrent writes may need them.
 type storageKeys struct{ ro *Rotator }
 
 func (storageKeys) Steps() []fsm.KeyStep { return []fsm.KeyStep{fsm.KeyUse, fsm.KeyRenew} }
 
 func (storageKeys) Enter(*fsm.Draft, *fsm.Cluster, *fsm.KeyRotation) error { return nil }
 
-// Apply has nothing to do: a node that knows of a step knows the accounts' keys that were made before it.
+// Apply does nothing: a node that has applied a step also has the account keys created before it.
 func (storageKeys) Apply(context.Context, fsm.Cluster, fsm.KeyRotation) error { return nil }
 
 func (storageKeys) Describe(fsm.Cluster, *admin.Key) {}
@@ -39,7 +39,7 @@ func (s storageKeys) Work(ctx context.Context, r fsm.KeyRotation) (time.Duration
 	return 0, nil
 }
 
-// renewAccounts gives a new key to the accounts whose newest one was made before a time, in Unix ms.
+// renewAccounts rotates the account keys that were created before a time, in Unix ms.
 func (s storageKeys) renewAccounts(ctx context.Context, before int64) error {
 	for {
 		var cmd fsm.Command

@@ -84,7 +84,8 @@ func (s *Cache) ReadFile(self nodedir.Config) {
 		return // it is written again from the state
 	}
 	if err != nil {
-		s.cfg.Log.Warn("the settings on disk failed verification and will be rewritten", "file", s.cfg.Dir.Path(nodedir.FileBundle), "err", err)
+		s.cfg.Log.Warn("the settings on disk failed verification and will be rewritten",
+			"file", s.cfg.Dir.Path(nodedir.FileBundle), "err", err)
 		return
 	}
 	s.set(&b.Tuning)
@@ -100,7 +101,7 @@ func (s *Cache) At(v *fsm.View) cluster.Tuning {
 		return s.Load().WithFirstDefaults()
 	}
 	if c.Settings.Epoch > s.epoch.Load() {
-		if b, err := cluster.VerifyBundle(c.Settings.Bundle, c.SigningKey); err == nil { // otherwise the Keeper stops the node
+		if b, err := cluster.VerifyBundle(c.Settings.Bundle, c.SigningKey); err == nil { // else Run stops the node
 			return b.Tuning
 		}
 	}

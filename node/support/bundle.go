@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// profileDuration is how long the processor's profile of a bundle takes.
+	// profileDuration is the length of a bundle's CPU profile.
 	profileDuration = 2 * time.Second
 	// collectTimeout is how long all files of a node may take. A disk that hangs holds up only the files that need it.
 	collectTimeout = 5 * time.Second
@@ -88,7 +88,7 @@ func Collect(ctx context.Context, dir nodedir.Dir, node nodedir.Config, extra So
 	return out
 }
 
-// versions names this program and the modules in it.
+// versions lists the versions of the binary and its modules.
 func versions() []byte {
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "hive %s, %s, %s/%s\n", cluster.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
@@ -110,9 +110,8 @@ func goroutines() ([]byte, error) {
 	return withoutArguments(text), err
 }
 
-// withoutArguments removes the functions' arguments from stacks. Small arrays are among them by value, and could be a
-// part of a key. What remains are names from the program's code. A busy node has thousands of goroutines, so this is no
-// regular expression.
+// withoutArguments removes function arguments from stacks, because arrays passed by value could be part of a key. It
+// avoids regular expressions, as a busy node has thousands of goroutines.
 func withoutArguments(stacks []byte) []byte {
 	out := make([]byte, 0, len(stacks))
 	for line := range bytes.Lines(stacks) {
@@ -140,8 +139,10 @@ func cpuProfile(ctx context.Context) ([]byte, error) {
 
 // systemFiles describe the host. Not every kernel has all of them.
 var systemFiles = []string{
-	"/etc/os-release", "/proc/version", "/proc/cmdline", "/proc/uptime", "/proc/loadavg", "/proc/meminfo", "/proc/pressure/cpu", "/proc/pressure/io", "/proc/pressure/memory",
-	"/proc/diskstats", "/proc/net/dev", "/proc/net/snmp", "/proc/self/limits", "/proc/self/status", "/proc/self/io", "/proc/sys/kernel/random/boot_id",
+	"/etc/os-release", "/proc/version", "/proc/cmdline", "/proc/uptime", "/proc/loadavg", "/proc/meminfo",
+	"/proc/pressure/cpu", "/proc/pressure/io", "/proc/pressure/memory",
+	"/proc/diskstats", "/proc/net/dev", "/proc/net/snmp", "/proc/self/limits", "/proc/self/status", "/proc/self/io",
+	"/proc/sys/kernel/random/boot_id",
 }
 
 // system describes the host and the file systems of the node.
@@ -168,7 +169,8 @@ func system(own nodedir.Dir, disks []nodedir.Disk) ([]byte, error) {
 			errs = append(errs, fmt.Errorf("%s: %w", dir, err))
 			continue
 		}
-		fmt.Fprintf(&out, "%s: type %#x, %d of %d MiB free, %d of %d inodes free\n", dir, s.Type, s.Bavail*uint64(s.Bsize)>>20, s.Blocks*uint64(s.Bsize)>>20, s.Ffree, s.Files)
+		fmt.Fprintf(&out, "%s: type %#x, %d of %d MiB free, %d of %d inodes free\n", dir, s.Type,
+			s.Bavail*uint64(s.Bsize)>>20, s.Blocks*uint64(s.Bsize)>>20, s.Ffree, s.Files)
 	}
 	files, err := filepath.Glob(own.Path("raft/*/*"))
 	for _, name := range files {

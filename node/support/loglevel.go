@@ -27,7 +27,7 @@ type LogLevel struct {
 	timer *time.Timer
 }
 
-// Change tells the level, and changes it before if ch has one.
+// Change sets the level if ch has one, and returns the current level.
 func (l *LogLevel) Change(ch admin.LogLevelChange) admin.LogLevel {
 	out := admin.LogLevel{Node: l.Node}
 	if err := l.set(ch); err != nil {

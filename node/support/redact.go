@@ -4,7 +4,7 @@ import (
 	"regexp"
 )
 
-// A redaction replaces what a text must not tell.
+// A replaces sensitive text.
 type redaction struct {
 	find *regexp.Regexp
 	with string
@@ -12,7 +12,8 @@ type redaction struct {
 
 const redacted = "[redacted]"
 
-// redactions are for logs and settings. They rather take too much than too little: a request's id finds its line on the node itself.
+// redactions are for logs and settings. They rather take too much than too little: a request's id finds its line on the
+// node itself.
 var redactions = []redaction{
 	{regexp.MustCompile(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(-----END [A-Z ]*PRIVATE KEY-----|$)`), redacted},
 	{regexp.MustCompile(`\b(AKIA|ASIA)[A-Z0-9]{8,}`), "$1" + redacted},                                             // access keys

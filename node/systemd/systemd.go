@@ -23,8 +23,8 @@ type Notifier struct {
 	Log        *slog.Logger
 }
 
-// notifySocket is the service manager that started this process, if it wants to hear of it (sd_notify(3)): a socket that
-// takes datagrams of lines such as READY=1. Without one, nothing is sent.
+// notifySocket is the service manager that started this process, if it wants to hear of it (sd_notify(3)): a socket
+// that takes datagrams of lines such as READY=1. Without one, nothing is sent.
 type notifySocket struct {
 	conn     net.Conn
 	watchdog time.Duration // the process is killed if it is silent for longer; 0: never
@@ -42,7 +42,8 @@ func dialNotifySocket(getenv func(string) string) (notifySocket, error) {
 	}
 	s := notifySocket{conn: conn}
 	pid := getenv("WATCHDOG_PID")
-	if micros, err := strconv.ParseInt(getenv("WATCHDOG_USEC"), 10, 64); err == nil && (pid == "" || pid == strconv.Itoa(os.Getpid())) {
+	if micros, err := strconv.ParseInt(getenv("WATCHDOG_USEC"), 10, 64); err == nil &&
+		(pid == "" || pid == strconv.Itoa(os.Getpid())) {
 		s.watchdog = time.Duration(micros) * time.Microsecond
 	}
 	return s, nil
@@ -56,12 +57,11 @@ func (s notifySocket) send(lines ...string) error {
 	return err
 }
 
-// startupPoll is how often a starting node looks whether it serves.
+// startupPoll is the interval between status checks until the node is ready.
 const startupPoll = 500 * time.Millisecond
 
-// Run tells the service manager when the node serves, what it does, and that it stops. The watchdog is fed only
-// while the daemon answers on its socket. That needs the locks and the goroutines of all its parts, but neither a leader
-// nor a disk that works: a restart would bring neither back.
+// Run reports readiness, status and shutdown. It feeds the watchdog only while the daemon responds on its socket. That
+// needs the locks and goroutines of all components, but no leader or working disk: a restart would fix neither.
 func (n *Notifier) Run(ctx context.Context) error {
 	s, err := dialNotifySocket(os.Getenv)
 	if err != nil {
@@ -104,8 +104,8 @@ func (n *Notifier) Run(ctx context.Context) error {
 	}
 }
 
-// stopMessage is the last message of a node that stops, or begins again as another program with the same process id. After
-// STOPPING=1, systemd would kill that program, and its watchdog must not expire before the program serves.
+// stopMessage is the last message before a stop or a restart with the same process id. After STOPPING=1, systemd would
+// kill the new binary, and the watchdog must not expire before that is ready.
 func (n *Notifier) stopMessage(s notifySocket) []string {
 	if n.Restarting() {
 		return []string{"RELOADING=1", s.watchdogTimeout(restartTimeout), "STATUS=restarting with the installed binary"}

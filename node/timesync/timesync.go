@@ -243,12 +243,15 @@ func describeSkew(skew time.Duration) string {
 	return words.Duration(skew) + " ahead of the cluster time"
 }
 
+// Troubles reports clock skew, clock jumps and a CA outside its validity period.
 func (s *Syncer) Troubles() (out []admin.Trouble) {
 	if skew := s.cfg.Clock.Skew(); skew.Abs() > warnSkew {
 		out = append(out, admin.Trouble{Kind: admin.TroubleClockSkew, Cause: describeSkew(skew)})
 	}
 	if jump, left := s.cfg.Clock.Held(); jump != 0 {
-		out = append(out, admin.Trouble{Kind: admin.TroubleClockJump, Cause: words.Duration(jump), Count: int64(left.Seconds())})
+		out = append(out, admin.Trouble{
+			Kind: admin.TroubleClockJump, Cause: words.Duration(jump), Count: int64(left.Seconds()),
+		})
 	}
 	if err := s.checkAuthorityDates(); err != nil {
 		out = append(out, admin.Trouble{Kind: admin.TroubleCADates, Cause: err.Error()})
@@ -256,7 +259,7 @@ func (s *Syncer) Troubles() (out []admin.Trouble) {
 	return out
 }
 
-// ServeSkew tells an operator how far the system clock is ahead of the cluster time.
+// ServeSkew serves the offset of the system clock from the cluster time.
 func (s *Syncer) ServeSkew(w http.ResponseWriter, _ *http.Request) {
 	httpjson.Write(w, s.cfg.Log, admin.Clock{Ahead: s.cfg.Clock.Skew().Milliseconds()})
 }

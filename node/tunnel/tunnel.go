@@ -36,8 +36,8 @@ type Tunnels struct {
 func New(cfg Config) *Tunnels { return &Tunnels{cfg: cfg, listener: cfg.Port.Stream(protoConnect)} }
 
 // protoConnect is the ALPN of connections between nodes to an instance. The client sends a line with the instance and
-// the way into it: a port, vm.Serial or vm.Screen. The node that runs the instance answers with a line: "ok" or an error message. After "ok"
-// the connection carries the instance's bytes.
+// the way into it: a port, vm.Serial or vm.Screen. The node that runs the instance answers with a line: "ok" or an
+// error message. After "ok" the connection carries the instance's bytes.
 const protoConnect = "hive-connect"
 
 // Timeout is the time limit for the other node's answer.

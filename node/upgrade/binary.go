@@ -44,10 +44,10 @@ func (re *Restarter) Register(mux *http.ServeMux) {
 // Requested reports whether the daemon stops in order to restart.
 func (re *Restarter) Requested() bool { return re.requested.Load() }
 
-// versionTimeout bounds what an installed program takes to tell its version.
+// versionTimeout limits the wait for the installed binary's version.
 const versionTimeout = 10 * time.Second
 
-// Versions compares the program that runs with the one that is installed in its place.
+// Versions compares the running binary with the installed one.
 func (re *Restarter) Versions(ctx context.Context) admin.Program {
 	out := admin.Program{Node: re.cfg.Node, Runs: cluster.Version}
 	fail := func(err error) admin.Program {
@@ -85,7 +85,7 @@ func (re *Restarter) Versions(ctx context.Context) admin.Program {
 	return out
 }
 
-// CheckAndRestart ends the node as a signal does, and has it begin again with the installed program, if that runs.
+// CheckAndRestart restarts the daemon gracefully if the installed binary runs.
 func (re *Restarter) CheckAndRestart(ctx context.Context) error {
 	if p := re.Versions(ctx); p.Error != "" {
 		return errors.New(p.Error)
@@ -94,6 +94,7 @@ func (re *Restarter) CheckAndRestart(ctx context.Context) error {
 	return nil
 }
 
+// Restart stops the daemon shortly, and marks the stop as a restart.
 func (re *Restarter) Restart() {
 	re.cfg.Log.Info("stopping the node for a restart")
 	re.requested.Store(true)

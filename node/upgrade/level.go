@@ -82,11 +82,11 @@ func (g *Gate) reached(level int) bool {
 // Upgraded reports whether no member runs 0.1.0.
 func (g *Gate) Upgraded() bool { return g.reached(2) }
 
-// KnownUpgraded is upgraded for callers that must not read the state. It may lag behind.
+// KnownUpgraded is Upgraded for callers that must not read the state. It may lag behind.
 func (g *Gate) KnownUpgraded() bool { return g.knownLevel.Load() >= 2 }
 
-// clusterLevel returns the cluster's level. A cluster that is being founded has this version's. Only a level that is recorded is
-// remembered, because the state of a node that joins is empty too.
+// clusterLevel returns the cluster's level. A cluster that is being founded has this version's. Only a level that is
+// recorded is remembered, because the state of a node that joins is empty too.
 func (g *Gate) clusterLevel() (int, error) {
 	level := fsm.Level
 	err := g.cfg.Control.Recall(func(v *fsm.View) error {
@@ -101,8 +101,8 @@ func (g *Gate) clusterLevel() (int, error) {
 	return level, err
 }
 
-// downGrace is how long a dead member of an older version, or of one that is not known, delays the cluster's level. When it comes
-// back later, it must be upgraded.
+// downGrace is how long a dead member of an older version, or of one that is not known, delays the cluster's level.
+// When it comes back later, it must be upgraded.
 const downGrace = 10 * time.Minute
 
 // Run raises the cluster's level once all members can read more. Only the control group's leader does so.
@@ -140,7 +140,7 @@ func (g *Gate) Run(ctx context.Context) error {
 	}, fsm.Members).Run(ctx)
 }
 
-// levelOf returns the level of a member's version. A member that has been away for long delays nobody.
+// levelOf returns the level of a member's version. A member that has been down for long does not hold the level back.
 func (g *Gate) levelOf(id fsm.NodeID, away map[fsm.NodeID]time.Time) int {
 	m, seen := g.cfg.Gossip.Member(id)
 	if g.cfg.Gossip.Alive(id) {

@@ -19,7 +19,7 @@ import (
 // Timeout is the time limit for a request to one peer.
 const Timeout = 10 * time.Second
 
-// statusError is the answer of a peer that is not what was asked for. An older version answers 404 to what it does not know.
+// statusError is an unsuccessful response. Older versions respond with 404 to routes that they lack.
 type statusError struct {
 	code int
 	text string

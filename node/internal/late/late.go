@@ -11,7 +11,7 @@ import (
 // Value holds a service while it runs.
 type Value[T any] struct{ atomic.Pointer[T] }
 
-// ErrNotServing is the answer of a node whose services do not run.
+// ErrNotServing means that the node's services are not running.
 var ErrNotServing = errors.New("this node's services are not running yet: try again in a moment")
 
 // startTimeout is how long an operator's command waits for the services of a node that has just started.
