@@ -12,7 +12,8 @@ import (
 )
 
 // errNoSchedule means that the log is not saved at all.
-var errNoSchedule = errors.New("log backup requires an active schedule: run `hive backup schedule --every 1h --keep 24 --to LOCATION`")
+var errNoSchedule = errors.New("log backup requires a schedule that is not suspended: " +
+	"run `hive backup schedule --every 1h --keep 24 --to LOCATION`")
 
 // endSegment ends the current segment if the log is being saved.
 func (s *logShipper) endSegment(ctx context.Context) (active bool, err error) {
