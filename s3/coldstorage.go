@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/tick"
+	"hive/internal/reconcile"
 	"hive/shard"
 )
 
@@ -30,28 +30,20 @@ const (
 	shortestWork = 20 * time.Millisecond
 )
 
-// cool moves the bytes of an index group's objects in cold storage classes to the cold places. A pass is due once a day, and after lifecycle
-// rules have changed a class. It has a goroutine of its own, because it can take days, and objects have to expire meanwhile.
-func (l *Lifecycle) cool(ctx context.Context, i int, g Group) {
-	var done round
-	for ctx.Err() == nil {
-		changed, day := l.Changed(), l.day()
-		if !l.Leads(i) || !l.Cold.HasCold() {
-			done = round{}
-		} else if now := (round{day: day, number: day.number(l.Objects.agreed(ctx)), rev: l.Objects.transitions.Load()}); now != done {
-			c := cooling{s: l.Objects, g: g, cold: l.Cold, leads: func() bool { return l.Leads(i) }}
-			if err := c.pass(ctx); err == nil {
-				done = now
-			} else if ctx.Err() == nil {
-				l.Objects.cfg.Log.Warn("some objects were not moved to cold storage; will retry in the next pass", "index", i, "err", err)
+// coldTier returns the loop that moves an index group's objects in cold storage classes to the cold partitions, daily
+// and after transitions. It is separate from expiration because a pass can take days.
+func (l *Lifecycle) coldTier(g Group, leads func() bool) reconcile.Loop {
+	enabled := func() bool { return leads() && l.Cold.HasCold() }
+	return l.loop("s3-cold-tier", enabled, func(ctx context.Context, done *round) (err error) {
+		day := l.day()
+		if now := (round{day, day.number(l.Objects.agreed(ctx)), l.Objects.transitions.Load()}); now != *done {
+			c := cooling{s: l.Objects, g: g, cold: l.Cold, leads: leads}
+			if err = c.pass(ctx); err == nil {
+				*done = now
 			}
 		}
-		select {
-		case <-tick.After(day.look()):
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
+		return err
+	})
 }
 
 // cooling is one pass over an index group. It stores no progress: the next one skips what is cold already.

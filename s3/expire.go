@@ -11,8 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/internal/supervise"
-	"hive/internal/tick"
 )
 
 // Lifecycle applies the lifecycle rules of all buckets. Each index group is the work of its leader. A pass reads the
@@ -37,13 +37,12 @@ const (
 
 // Run works until ctx ends.
 func (l *Lifecycle) Run(ctx context.Context) error {
-	var all supervise.WaitGroup
+	var loops []reconcile.Loop
 	for i, g := range l.Objects.cfg.Index {
-		all.Go(func() { supervise.Loop(ctx, "s3-lifecycle", func(ctx context.Context) { l.follow(ctx, i, g) }) })
-		all.Go(func() { supervise.Loop(ctx, "s3-cold-tier", func(ctx context.Context) { l.cool(ctx, i, g) }) })
+		leads := func() bool { return l.Leads(i) }
+		loops = append(loops, l.expiration(g, leads), l.coldTier(g, leads))
 	}
-	all.Wait()
-	return nil
+	return reconcile.RunAll(ctx, loops...)
 }
 
 func (l *Lifecycle) day() lifecycleDay { return cmp.Or(lifecycleDay(l.Day()), fullDay) }
@@ -64,28 +63,29 @@ type round struct {
 	rev    uint64
 }
 
-func (l *Lifecycle) follow(ctx context.Context, i int, g Group) {
+// loop returns a loop whose passes remember the last complete round while this node leads.
+func (l *Lifecycle) loop(name string, leads func() bool, pass func(context.Context, *round) error) reconcile.Loop {
 	var done round
-	for ctx.Err() == nil {
-		changed, day := l.Changed(), l.day()
-		if !l.Leads(i) {
-			done = round{}
-		} else if next, err := l.Objects.sweepAll(ctx, sweeping{group: g, day: day, leads: func() bool { return l.Leads(i) }}, done); err == nil {
-			done = next
-		} else if ctx.Err() == nil {
-			l.Objects.cfg.Log.Warn("some lifecycle rules were not applied; will retry in the next pass", "index", i, "err", err)
-		}
-		if l.Leads(i) {
-			if err := l.Objects.forgetRenames(ctx, g); err != nil && ctx.Err() == nil {
-				l.Objects.cfg.Log.Warn("cannot expire old rename records; will retry in the next pass", "index", i, "err", err)
-			}
-		}
-		select {
-		case <-tick.After(day.look()):
-		case <-changed:
-		case <-ctx.Done():
-		}
+	return reconcile.Loop{
+		Name: name, Log: l.Objects.cfg.Log, Leader: leads, Changed: l.Changed,
+		Next:      func() time.Duration { return l.day().look() },
+		Reset:     func() { done = round{} },
+		Reconcile: func(ctx context.Context) error { return pass(ctx, &done) },
 	}
+}
+
+// expiration returns the loop that applies lifecycle rules to an index group.
+func (l *Lifecycle) expiration(g Group, leads func() bool) reconcile.Loop {
+	return l.loop("s3-lifecycle", leads, func(ctx context.Context, done *round) error {
+		next, err := l.Objects.sweepAll(ctx, sweeping{group: g, day: l.day(), leads: leads}, *done)
+		if err == nil {
+			*done = next
+		}
+		if leads() {
+			err = errors.Join(err, l.Objects.forgetRenames(ctx, g))
+		}
+		return err
+	})
 }
 
 // sweeping is what the sweeps of one pass have in common.

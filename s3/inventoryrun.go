@@ -2,6 +2,7 @@ package s3
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/hex"
@@ -19,8 +20,8 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/internal/supervise"
-	"hive/internal/tick"
 )
 
 // Inventories delivers the inventories of all buckets. The node that leads the control group does the work. It reads a bucket in
@@ -39,25 +40,14 @@ type Inventories struct {
 // inventoryFileSize is the size at which a compressed file of an inventory ends.
 const inventoryFileSize = 16 << 20
 
-// Run works until ctx ends.
+// Run delivers inventories on the leader until ctx ends.
 func (i *Inventories) Run(ctx context.Context) error {
-	for ctx.Err() == nil {
-		changed, day := i.Changed(), i.Day()
-		if day == 0 {
-			day = 24 * time.Hour
-		}
-		if i.Leads() {
-			if err := i.deliverDue(ctx, day); err != nil && ctx.Err() == nil {
-				i.Objects.cfg.Log.WarnContext(ctx, "some inventories were not delivered; will retry", "err", err)
-			}
-		}
-		select {
-		case <-tick.After(min(lifecycleLook, max(shortestLook, day/8))):
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-	return nil
+	day := func() time.Duration { return cmp.Or(i.Day(), 24*time.Hour) }
+	return reconcile.Loop{
+		Name: "s3-inventory", Log: i.Objects.cfg.Log, Leader: i.Leads, Changed: i.Changed,
+		Next:      func() time.Duration { return lifecycleDay(day()).look() },
+		Reconcile: func(ctx context.Context) error { return i.deliverDue(ctx, day()) },
+	}.Run(ctx)
 }
 
 // storedInventory is an inventory's configuration with its last delivery.

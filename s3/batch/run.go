@@ -10,14 +10,14 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/internal/supervise"
-	"hive/internal/tick"
 )
 
 const (
-	lookAgain  = 5 * time.Second // how often the leader looks at jobs that could not go on
-	lookSeldom = time.Hour       // how often it looks when there is nothing to do
-	kept       = 90 * 24 * time.Hour
+	retryInterval = 5 * time.Second // how often the leader looks at jobs that could not go on
+	idleInterval  = time.Hour       // how often it looks when there is nothing to do
+	kept          = 90 * 24 * time.Hour
 	// atOnce is how many accounts' jobs run side by side, and parallel how many tasks of each.
 	atOnce   = 4
 	parallel = 8
@@ -34,29 +34,28 @@ type jobFailure struct{ cause, why string }
 
 func (e jobFailure) Error() string { return e.why }
 
-// Run works on the jobs until ctx ends.
+// Run runs the jobs on the leader until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
-	for ctx.Err() == nil {
-		changed := s.cfg.Control.Changed(fsm.BatchJobs)
-		wait := lookSeldom
-		if s.cfg.Leads() {
-			again, err := s.round(ctx)
-			if err != nil && ctx.Err() == nil {
-				s.cfg.Log.WarnContext(ctx, "S3 Batch Operations jobs are delayed", "err", err)
-				wait = lookAgain
-			} else if again {
-				continue
+	busy := false
+	return reconcile.Loop{
+		Name: "s3-batch", Log: s.cfg.Log, Leader: s.cfg.Leads, Retry: retryInterval,
+		Wake:  func() <-chan struct{} { return s.cfg.Control.Changed(fsm.BatchJobs) }, // also after one job's failure
+		Reset: func() { busy = false },
+		Reconcile: func(ctx context.Context) error {
+			worked, err := s.round(ctx)
+			busy = worked && err == nil
+			return err
+		},
+		Next: func() time.Duration {
+			switch {
+			case busy:
+				return 0
+			case !s.cfg.Leads() && s.open(): // this node may become the leader
+				return retryInterval
 			}
-		} else if s.open() {
-			wait = lookAgain // this node may become the leader
-		}
-		select {
-		case <-changed:
-		case <-tick.After(wait):
-		case <-ctx.Done():
-		}
-	}
-	return nil
+			return idleInterval
+		},
+	}.Run(ctx)
 }
 
 // open tells whether a job is not over.

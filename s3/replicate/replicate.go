@@ -11,6 +11,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/internal/supervise"
 	"hive/s3"
 )
@@ -56,12 +57,13 @@ func New(c Config) *Worker { return &Worker{Config: c, lanes: map[laneID]*lane{}
 // Run works until ctx ends.
 func (w *Worker) Run(ctx context.Context) error {
 	var all supervise.WaitGroup
+	var resyncs []reconcile.Loop
 	for i := range w.Index {
 		all.Go(func() { supervise.Loop(ctx, "s3-replication", func(ctx context.Context) { w.follow(ctx, i) }) })
-		all.Go(func() { supervise.Loop(ctx, "s3-resync", func(ctx context.Context) { w.search(ctx, i) }) })
+		resyncs = append(resyncs, w.resync(i))
 	}
-	all.Wait()
-	return nil
+	defer all.Wait()
+	return reconcile.RunAll(ctx, resyncs...)
 }
 
 // follow starts a lane for each pair of buckets with copies that are due, whenever this node leads the group.
@@ -99,26 +101,13 @@ func (w *Worker) follow(ctx context.Context, i int) {
 	}
 }
 
-// search looks for existing versions to copy, when somebody has asked for that and this node leads the group.
-func (w *Worker) search(ctx context.Context, i int) {
+// resync returns the loop that queues an index group's existing versions for replication, on request.
+func (w *Worker) resync(i int) reconcile.Loop {
 	g := w.Index[i]
-	for ctx.Err() == nil {
-		led, changed := g.LeaderChanged(), g.Changed(fsm.Resyncs)
-		if g.IsLeader() {
-			if err := w.Objects.SearchExisting(ctx, i, g.IsLeader); err != nil && ctx.Err() == nil {
-				w.Log.Warn("scan of existing versions is incomplete; will retry", "index", i, "err", err)
-				select {
-				case <-time.After(longPause):
-				case <-ctx.Done():
-				}
-				continue
-			}
-		}
-		select {
-		case <-led:
-		case <-changed:
-		case <-ctx.Done():
-		}
+	return reconcile.Loop{
+		Name: "s3-resync", Log: w.Log.With("index", i), Leader: g.IsLeader, Wake: g.LeaderChanged, Retry: longPause,
+		Changed:   func() <-chan struct{} { return g.Changed(fsm.Resyncs) },
+		Reconcile: func(ctx context.Context) error { return w.Objects.SearchExisting(ctx, i, g.IsLeader) },
 	}
 }
 
