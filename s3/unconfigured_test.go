@@ -23,7 +23,7 @@ type operations struct {
 }
 
 func operationsOf(r *rig) operations {
-	return operations{r.t.(*testing.T), s3api.Every(), s3api.Bind(r.Service)}
+	return operations{r.t.(*testing.T), s3api.API(), s3api.Bind(r.Service)}
 }
 
 // about returns the operations on buckets or objects whose names have this prefix.

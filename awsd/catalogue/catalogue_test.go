@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hive/awsd/api"
 )
 
 func TestAnErrorIsFoundWithItsStatusAndFault(t *testing.T) {
@@ -31,7 +33,12 @@ func TestAnErrorIsFoundWithItsStatusAndFault(t *testing.T) {
 	if _, ok := c.Lookup("ec2", "NoSuchKey"); ok {
 		t.Error("EC2 has an error of S3")
 	}
-	if got := c.Services(); !slices.Equal(got, []string{"autoscaling", "cloudtrail", "dlm", "ebs", "ec2", "ec2-instance-connect", "elasticloadbalancing", "iam", "kms", "monitoring", "rbin", "route53", "s3", "ssm", "sts", "tagging"}) {
+	var names []string
+	for _, a := range api.All() {
+		names = append(names, a.SigningName)
+	}
+	slices.Sort(names)
+	if got := c.Services(); !slices.Equal(got, slices.Compact(names)) {
 		t.Errorf("services %v", got)
 	}
 	if all := c.Of("ec2"); len(all) < 300 || all[0].Code != "AccessDenied" {

@@ -26,8 +26,8 @@ func TestEveryMessageThatStandsBesideItsCodeIsOfAForm(t *testing.T) {
 	}
 	root := filepath.Join("..", "..")
 	total := 0
-	for _, room := range []string{"service/iam", "service/sts", "service/cloudtrail", "ec2", "s3", "awsd"} {
-		for _, dir := range packagesBelow(t, filepath.Join(root, room)) {
+	for _, top := range sourceRoots {
+		for _, dir := range packagesBelow(t, filepath.Join(root, top)) {
 			s := read(t, dir)
 			for _, m := range s.messages() {
 				total++

@@ -15,34 +15,26 @@ import (
 	"strings"
 	"testing"
 
+	"hive/awsd/api"
 	"hive/awsd/catalogue"
 )
 
-// rooms are where answers to clients are made, with the services that they speak for. A room below one of these is its own
-// when it is listed, and else part of it.
-var rooms = []struct {
-	dir      string
-	services []string
-}{
-	{"service/iam", []string{"iam", "sts"}},
-	{"service/sts", []string{"iam", "sts"}},
-	{"awsd/auth", []string{"iam", "sts"}},
-	{"awsd/auth/access/denial.go", nil}, {"awsd/auth/access/authorize.go", nil}, // word the denials of every service
-	{"service/cloudtrail", []string{"cloudtrail"}},
-	{"service/route53", []string{"route53"}},
-	{"ec2/resourcegroups.go", []string{"tagging"}},
-	{"service/instanceconnect", []string{"ec2-instance-connect"}},
-	{"ec2", []string{"ec2", "ebs"}},
-	{"s3", []string{"s3"}},
-	{"service/ssm", []string{"ssm"}},
-	{"service/cloudwatch", []string{"monitoring"}},
-	{"awsd/api/cloudwatchapi", []string{"monitoring"}},
-	{"service/kms", []string{"kms"}},
-	{"service/autoscaling", []string{"autoscaling"}},
-	{"service/dlm", []string{"dlm"}},
-	{"service/rbin", []string{"rbin"}},
-	{"service/elb", []string{"elasticloadbalancing"}},
-	{"awsd", nil}, // speaks for every service
+// sourceRoots contain all code that creates API errors.
+var sourceRoots = []string{"service", "ec2", "s3", "awsd"}
+
+// owners maps paths to the services whose errors they return; nil means any. service/NAME and awsd/api/NAMEapi belong
+// to the API NAME and need no entry.
+var owners = map[string][]string{
+	"service/iam":                   {"iam", "sts"},
+	"service/sts":                   {"iam", "sts"},
+	"service/ebsdirect":             {"ebs"},
+	"awsd":                          nil,
+	"awsd/auth":                     {"iam", "sts"},
+	"awsd/auth/access/denial.go":    nil,
+	"awsd/auth/access/authorize.go": nil,
+	"ec2/resourcegroups.go":         {"tagging"},
+	"ec2":                           {"ec2"},
+	"s3":                            {"s3"},
 }
 
 // unsent are values in the place of a code that no client gets.
@@ -87,8 +79,8 @@ func TestEveryErrorThatTheCodeCanAnswerIsInItsServicesCatalogue(t *testing.T) {
 	}
 	root := filepath.Join("..", "..")
 	total := 0
-	for _, room := range []string{"service/iam", "service/sts", "service/cloudtrail", "ec2", "s3", "awsd"} {
-		for _, dir := range packagesBelow(t, filepath.Join(root, room)) {
+	for _, top := range sourceRoots {
+		for _, dir := range packagesBelow(t, filepath.Join(root, top)) {
 			s := read(t, dir)
 			s.walk()
 			for _, place := range s.opaque {
@@ -107,21 +99,21 @@ func TestEveryErrorThatTheCodeCanAnswerIsInItsServicesCatalogue(t *testing.T) {
 	}
 }
 
-// services are those that a file speaks for.
+// services returns the services whose errors a file may return, by its nearest directory that has an owner.
 func services(c catalogue.Catalogue, root, file string) []string {
-	name, longest, of := filepath.ToSlash(strings.TrimPrefix(file, root+string(filepath.Separator))), 0, c.Services()
-	if service := strings.TrimSuffix(filepath.Base(filepath.Dir(name)), "api"); slices.Contains(of, service) && strings.HasPrefix(name, "awsd/") {
-		return []string{service}
-	}
-	for _, r := range rooms {
-		if (name == r.dir || strings.HasPrefix(name, r.dir+"/")) && len(r.dir) > longest {
-			longest = len(r.dir)
-			if of = r.services; of == nil {
-				of = c.Services()
+	for dir := strings.TrimPrefix(file, root+"/"); dir != "."; dir = filepath.Dir(dir) {
+		if of, ok := owners[dir]; of != nil {
+			return of
+		} else if ok {
+			return c.Services()
+		}
+		for _, a := range api.All() {
+			if dir == "service/"+a.Name || dir == "awsd/api/"+a.Name+"api" {
+				return []string{a.SigningName}
 			}
 		}
 	}
-	return of
+	return nil
 }
 
 func check(c catalogue.Catalogue, services []string, a answer) string {

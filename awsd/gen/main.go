@@ -21,42 +21,6 @@ import (
 	"strings"
 )
 
-// service is one AWS service that Hive speaks.
-type service struct {
-	name      string // of the model, and the signature's scope unless signs says otherwise
-	sdk       string // its package
-	title     string
-	protocol  string
-	namespace string // of the XML that it answers; "-" for JSON
-	signs     string // the signature's scope, where another service has it too
-}
-
-var services = []service{
-	{name: "s3", sdk: "s3", title: "S3", protocol: "restXml", namespace: "http://s3.amazonaws.com/doc/2006-03-01/"},
-	{
-		name: "s3control", sdk: "s3control", title: "S3 Control", protocol: "restXmlPaths", namespace: "http://awss3control.amazonaws.com/doc/2018-08-20/",
-		signs: "s3",
-	},
-	{name: "ec2", sdk: "ec2", title: "EC2", protocol: "ec2Query", namespace: "http://ec2.amazonaws.com/doc/2016-11-15/"},
-	{name: "iam", sdk: "iam", title: "IAM", protocol: "awsQuery", namespace: "https://iam.amazonaws.com/doc/2010-05-08/"},
-	{name: "sts", sdk: "sts", title: "STS", protocol: "awsQuery", namespace: "https://sts.amazonaws.com/doc/2011-06-15/"},
-	{name: "route53", sdk: "route53", title: "Route 53", protocol: "restXmlPaths", namespace: "https://route53.amazonaws.com/doc/2013-04-01/"},
-	{name: "ebs", sdk: "ebs", title: "the EBS direct APIs", protocol: "restJson1", namespace: "-"},
-	{name: "cloudtrail", sdk: "cloudtrail", title: "CloudTrail", protocol: "awsJson1_1", namespace: "-"},
-	{name: "ssm", sdk: "ssm", title: "Systems Manager", protocol: "awsJson1_1", namespace: "-"},
-	{name: "kms", sdk: "kms", title: "KMS", protocol: "awsJson1_1", namespace: "-"},
-	{name: "cloudwatch", sdk: "cloudwatch", title: "CloudWatch", protocol: "awsQuery", namespace: "http://monitoring.amazonaws.com/doc/2010-08-01/", signs: "monitoring"},
-	{name: "autoscaling", sdk: "autoscaling", title: "Auto Scaling", protocol: "awsQuery", namespace: "http://autoscaling.amazonaws.com/doc/2011-01-01/"},
-	{name: "dlm", sdk: "dlm", title: "Data Lifecycle Manager", protocol: "restJson1", namespace: "-"},
-	{name: "rbin", sdk: "rbin", title: "Recycle Bin", protocol: "restJson1", namespace: "-"},
-	{name: "instanceconnect", sdk: "ec2instanceconnect", title: "EC2 Instance Connect", protocol: "awsJson1_1", namespace: "-", signs: "ec2-instance-connect"},
-	{
-		name: "elb", sdk: "elasticloadbalancingv2", title: "Elastic Load Balancing", protocol: "awsQuery", namespace: "http://elasticloadbalancing.amazonaws.com/doc/2015-12-01/",
-		signs: "elasticloadbalancing",
-	},
-	{name: "tagging", sdk: "resourcegroupstaggingapi", title: "the Resource Groups Tagging API", protocol: "awsJson1_1", namespace: "-"},
-}
-
 // defaultXML is the name in XML that a Go field has unless the table says otherwise.
 func (s service) defaultXML(field string) string {
 	if s.protocol == "ec2Query" {
@@ -80,46 +44,22 @@ func main() {
 	}
 }
 
-// generate writes every file that is out of date below root, and tells log what it joined.
+// generate writes every file below root that is out of date.
 func generate(root string, log io.Writer) error {
-	for _, s := range services {
-		t, err := join(root, s)
-		if err != nil {
-			return err
-		}
-		stale, err := t.stale(root)
-		if err != nil {
-			return err
-		}
-		for name, data := range stale {
-			if err := write(filepath.Join(root, name), data); err != nil {
-				return err
-			}
-		}
-		t.report(log)
+	files, err := stale(root, log)
+	for name, data := range files {
+		err = errors.Join(err, write(filepath.Join(root, name), data))
 	}
-	return nil
+	return err
 }
 
-// verify is nil when generate would write nothing.
+// verify returns an error if generate would write a file.
 func verify(root string) error {
-	var names []string
-	for _, s := range services {
-		t, err := join(root, s)
-		if err != nil {
-			return err
-		}
-		stale, err := t.stale(root)
-		if err != nil {
-			return err
-		}
-		names = slices.AppendSeq(names, maps.Keys(stale))
+	files, err := stale(root, io.Discard)
+	if len(files) == 0 {
+		return err
 	}
-	if len(names) == 0 {
-		return nil
-	}
-	slices.Sort(names)
-	return fmt.Errorf("out of date, run `make generate`:\n  %s", strings.Join(names, "\n  "))
+	return fmt.Errorf("out of date, run `make generate`:\n  %s", strings.Join(slices.Sorted(maps.Keys(files)), "\n  "))
 }
 
 func join(root string, s service) (*table, error) {
@@ -138,18 +78,32 @@ func join(root string, s service) (*table, error) {
 	return t, err
 }
 
-// stale are the files that differ from what stands below root, by their names from there.
-func (t *table) stale(root string) (map[string][]byte, error) {
-	text, err := t.text()
+// stale returns the generated files that differ from those below root. It logs where models and SDK differ.
+func stale(root string, log io.Writer) (map[string][]byte, error) {
+	services, err := readServices()
 	if err != nil {
 		return nil, err
 	}
-	code, err := t.code()
-	if err != nil {
+	var tables []*table
+	files := map[string][]byte{}
+	for _, s := range services {
+		t, err := join(root, s)
+		if err != nil {
+			return nil, err
+		}
+		base := filepath.Join("awsd", "api", s.name+"api", s.name+"api_gen")
+		if files[base+".txt"], err = t.text(); err != nil {
+			return nil, err
+		}
+		if files[base+".go"], err = t.code(); err != nil {
+			return nil, err
+		}
+		t.report(log)
+		tables = append(tables, t)
+	}
+	if err := addLists(files, tables); err != nil {
 		return nil, err
 	}
-	base := filepath.Join("awsd", "api", t.service.name+"api", t.service.name+"api_gen")
-	files := map[string][]byte{base + ".txt": text, base + ".go": code}
 	for name, data := range files {
 		old, err := os.ReadFile(filepath.Join(root, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -177,6 +131,7 @@ func (t *table) report(w io.Writer) {
 		names []string
 	}{
 		{"operations that only the model has", t.noOperation},
+		{"operations that only the SDK has", t.unmodeled()},
 		{"members that only the model has", t.noMember},
 		{"fields that only the SDK has", t.noShape},
 		{"patterns that are rewritten by hand", t.rewritten},

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -87,6 +86,10 @@ func TestEveryErrorOfEveryModelIsInTheCatalogue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	services, err := readServices()
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, s := range services {
 		m, err := readModel(s.name)
 		if err != nil {
@@ -109,7 +112,7 @@ func TestEveryErrorOfEveryModelIsInTheCatalogue(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			e, ok := c.Lookup(cmp.Or(s.signs, s.name), code)
+			e, ok := c.Lookup(s.signs, code)
 			if !ok || status != 0 && e.Status != status {
 				t.Errorf("%s %s: the catalogue has status %d, the model %d", s.name, code, e.Status, status)
 			}
@@ -128,5 +131,18 @@ func TestAnURIsLiteralsAreKeptWithoutTheHint(t *testing.T) {
 	path, literals := splitURI("/{Key+}?select&select-type=2&x-id=SelectObjectContent")
 	if path != "/{Key+}" || literals != "select&select-type=2" {
 		t.Errorf("got %s, %s", path, literals)
+	}
+}
+
+func TestAServiceIsDeclaredByItsDirective(t *testing.T) {
+	const title = "\nTitle: \"Logs\""
+	got, err := parseService("logs", "//hive:api protocol=awsJson1_1\n//hive:api sdk=cloudwatchlogs"+title)
+	if err != nil || got.title != "Logs" || got.signs != "logs" || got.cli != "cloudwatchlogs" {
+		t.Errorf("%+v, %v", got, err)
+	}
+	for _, bad := range []string{title, "//hive:api protocol=awsQuery", "//hive:api protocol=awsQuery skd=x" + title} {
+		if _, err := parseService("logs", bad); err == nil {
+			t.Errorf("accepted %q", bad)
+		}
 	}
 }

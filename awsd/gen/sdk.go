@@ -14,9 +14,10 @@ import (
 // sdk is what a service package of aws-sdk-go-v2 declares: enough to join the model with it. It is read
 // from source text alone: type-checking service/ec2 costs minutes and gigabytes and tells nothing more.
 type sdk struct {
-	structs map[string]goStruct // "CreateBucketInput" or "types.Tag"
-	unions  map[string][]string // "types.MetricsFilter" to its member structs
-	enums   map[string][]string // "types.StorageClass" to its values
+	operations []string
+	structs    map[string]goStruct // "CreateBucketInput" or "types.Tag"
+	unions     map[string][]string // "types.MetricsFilter" to its member structs
+	enums      map[string][]string // "types.StorageClass" to its values
 }
 
 // goStruct maps a field's name to its type as written, always qualified: "*types.Tag".
@@ -102,8 +103,11 @@ func (s *sdk) constant(spec *ast.ValueSpec, pkg string) {
 	s.enums[name] = append(s.enums[name], value)
 }
 
-// method finds a union's members: `func (*MetricsFilterMemberAnd) isMetricsFilter() {}`.
+// method finds operations, and a union's members: `func (*MetricsFilterMemberAnd) isMetricsFilter() {}`.
 func (s *sdk) method(d *ast.FuncDecl, pkg string) {
+	if d.Recv != nil && d.Name.IsExported() && typeName(d.Recv.List[0].Type, "") == "*Client" {
+		s.operations = append(s.operations, d.Name.Name)
+	}
 	union, ok := strings.CutPrefix(d.Name.Name, "is")
 	if d.Recv == nil || pkg == "" || !ok {
 		return

@@ -106,7 +106,7 @@ func (a *API) Operation(name string) *Operation {
 	return t.ops[name]
 }
 
-// Operations are all operations in the order of their names.
+// Operations are the model's operations by name, followed by those that only the SDK has.
 func (a *API) Operations() ([]*Operation, error) {
 	t, err := a.tables()
 	if err != nil {

@@ -110,7 +110,7 @@ func BenchmarkFirstRequest(b *testing.B) {
 	form := formOf("Action", "DescribeInstances")
 	r := request(b, "POST", "/")
 	for b.Loop() {
-		api := ec2api.Every()
+		api := ec2api.API()
 		op, err := api.Route(r, form)
 		must(b, err)
 		_, err = api.Decode(op, r, form, nil)

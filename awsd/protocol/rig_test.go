@@ -60,56 +60,56 @@ var (
 )
 
 var rigs = []rig{
-	{"s3", s3api.Every, 112, func(o clientOptions) any {
+	{"s3", s3api.API, 112, func(o clientOptions) any {
 		return s3.New(s3.Options{
 			Region: "us-east-1", APIOptions: o.stack, HTTPClient: httpClient(o.transport), BaseEndpoint: endpoint,
 			Credentials: signer, Retryer: aws.NopRetryer{}, UsePathStyle: true, DisableS3ExpressSessionAuth: aws.Bool(true),
 			ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
 		})
 	}},
-	{"ec2", ec2api.Every, 811, func(o clientOptions) any {
+	{"ec2", ec2api.API, 811, func(o clientOptions) any {
 		return ec2.New(ec2.Options{
 			Region: "us-east-1", APIOptions: o.stack, HTTPClient: httpClient(o.transport), BaseEndpoint: endpoint,
 			Credentials: signer, Retryer: aws.NopRetryer{},
 		})
 	}},
-	{"iam", iamapi.Every, 180, func(o clientOptions) any {
+	{"iam", iamapi.API, 180, func(o clientOptions) any {
 		return iam.New(iam.Options{
 			Region: "us-east-1", APIOptions: o.stack, HTTPClient: httpClient(o.transport), BaseEndpoint: endpoint,
 			Credentials: signer, Retryer: aws.NopRetryer{},
 		})
 	}},
-	{"ebs", ebsapi.Every, 6, func(o clientOptions) any {
+	{"ebs", ebsapi.API, 6, func(o clientOptions) any {
 		return ebs.New(ebs.Options{
 			Region: "us-east-1", APIOptions: o.stack, HTTPClient: httpClient(o.transport), BaseEndpoint: endpoint,
 			Credentials: signer, Retryer: aws.NopRetryer{},
 		})
 	}},
-	{"cloudtrail", cloudtrailapi.Every, 60, func(o clientOptions) any {
+	{"cloudtrail", cloudtrailapi.API, 60, func(o clientOptions) any {
 		return cloudtrail.New(cloudtrail.Options{
 			Region: "us-east-1", APIOptions: o.stack, HTTPClient: httpClient(o.transport), BaseEndpoint: endpoint,
 			Credentials: signer, Retryer: aws.NopRetryer{},
 		})
 	}},
-	{"cloudwatch", cloudwatchapi.Every, 55, func(o clientOptions) any {
+	{"cloudwatch", cloudwatchapi.API, 55, func(o clientOptions) any {
 		return cloudwatch.New(cloudwatch.Options{
 			Region: "us-east-1", APIOptions: o.stack, HTTPClient: httpClient(o.transport), BaseEndpoint: endpoint,
 			Credentials: signer, Retryer: aws.NopRetryer{}, DisableRequestCompression: true,
 		})
 	}},
-	{"ssm", ssmapi.Every, 13, func(o clientOptions) any {
+	{"ssm", ssmapi.API, 13, func(o clientOptions) any {
 		return ssm.New(ssm.Options{
 			Region: "us-east-1", APIOptions: o.stack, HTTPClient: httpClient(o.transport), BaseEndpoint: endpoint,
 			Credentials: signer, Retryer: aws.NopRetryer{},
 		})
 	}},
-	{"tagging", taggingapi.Every, 9, func(o clientOptions) any {
+	{"tagging", taggingapi.API, 9, func(o clientOptions) any {
 		return resourcegroupstaggingapi.New(resourcegroupstaggingapi.Options{
 			Region: "us-east-1", APIOptions: o.stack, HTTPClient: httpClient(o.transport), BaseEndpoint: endpoint,
 			Credentials: signer, Retryer: aws.NopRetryer{},
 		})
 	}},
-	{"sts", stsapi.Every, 11, func(o clientOptions) any {
+	{"sts", stsapi.API, 11, func(o clientOptions) any {
 		return sts.New(sts.Options{
 			Region: "us-east-1", APIOptions: o.stack, HTTPClient: httpClient(o.transport), BaseEndpoint: endpoint,
 			Credentials: signer, Retryer: aws.NopRetryer{},

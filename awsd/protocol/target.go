@@ -19,7 +19,7 @@ func (rs targetRoutes) find(r *http.Request) (*Operation, error) {
 	if !ok || name == "" || r.Method != http.MethodPost || r.URL.Path != "/" {
 		return nil, rs.dialect.missingAction()
 	}
-	if op == nil { // the table of Systems Manager has only the Parameter Store
+	if op == nil {
 		return nil, Errorf(http.StatusBadRequest, "UnknownOperationException", "The operation %s is not supported.", name)
 	}
 	return op, nil

@@ -1,5 +1,5 @@
-// Command apidoc writes docs/api.md. The page lists every operation of the services' models, whether the program has
-// a handler for it, and its filters, dry run, client tokens and pages. The data comes from the program's own tables.
+// Command apidoc writes docs/api.md. The page lists every operation of the services' SDKs, whether the binary has
+// a handler for it, and its filters, dry run, client tokens and pages. The data comes from the binary's own tables.
 // The command does not describe what an operation does.
 //
 //	go run ./test/apidoc          write
@@ -32,7 +32,7 @@ type service struct{ awsd.Service }
 
 func (s service) title() string { return s.API.Service.Title }
 
-// services returns the program's services.
+// services returns the binary's services.
 func services() []service {
 	var out []service
 	for _, s := range node.Services() {
@@ -51,7 +51,7 @@ func (s service) rest(others []*protocol.Operation) (string, error) {
 	if len(others) == 0 && !s.API.TakesForm() && !s.API.SpeaksJSON() {
 		_, err := s.API.Route(httptest.NewRequest(http.MethodDelete, "/no/such/path", nil), nil)
 		if !errors.As(err, &refusal) {
-			return "", fmt.Errorf("a path that is none was taken: %w", err)
+			return "", fmt.Errorf("an unknown path was routed: %w", err)
 		}
 	}
 	return fmt.Sprintf("`%s`, status %d", refusal.Code, refusal.Status), nil
@@ -88,16 +88,16 @@ func run(check bool) error {
 
 const intro = `# Supported AWS operations
 
-` + "`make generate`" + ` writes this page from the program's own tables. Do not edit it.
+` + "`make generate`" + ` generates this page. Do not edit it.
 
-An operation is *answered* if Hive has a handler for it. Requests for other operations are verified, and then fail with
-the service's own error for unsupported operations. So a client never mistakes one for a success.
+The totals count all operations of the AWS SDK for Go v2, at the versions in go.mod. A request for an operation that is
+not implemented is authenticated, and then fails with the error shown.
 
-The columns come from the services' models: the members that control paging (a page token is valid only for the same
-request), the member that identifies a repeated request, and whether the operation supports a dry run. Policies are
-evaluated with the access levels and permissions shown.
+For each implemented operation, the tables list its IAM access level, the permissions that it may require, its
+pagination and idempotency parameters, and whether it supports a dry run. A pagination token is valid only with the
+parameters of the request that returned it.
 
-| service | API version | operations | answered | the rest get |
+| Service | API version | Operations | Implemented | Error for other operations |
 | --- | --- | ---: | ---: | --- |
 `
 
@@ -117,14 +117,17 @@ func render(all []service) ([]byte, error) {
 		fmt.Fprintf(&top, "| [%s](#%s) | %s | %d | %d | %s |\n",
 			s.title(), strings.ReplaceAll(strings.ToLower(s.title()), " ", "-"), s.API.Version, len(answered)+len(others), len(answered), note)
 		fmt.Fprintf(&rest, "\n## %s\n", s.title())
-		list(&rest, "Answered", answered, s.answeredRow)
+		fmt.Fprintf(&rest, "\n### Implemented: %d\n\n%s", len(answered), header)
+		for _, op := range answered {
+			rest.WriteString(s.row(op))
+		}
 		s.listFilters(&rest, answered)
-		list(&rest, "Not answered", others, s.otherRow)
+		listMissing(&rest, others)
 	}
 	return []byte(top.String() + "\n" + scope + rest.String()), nil
 }
 
-const scope = `An answered operation may lack some of AWS's options. A request with such an option fails with an error;
+const scope = `An implemented operation may not support all of AWS's parameters. A request with an unsupported one fails;
 [operate.md](operate.md#what-is-not-there) lists the larger gaps.
 `
 
@@ -148,24 +151,22 @@ func split(s service) (answered, others []*protocol.Operation, err error) {
 	return answered, others, nil
 }
 
-// list writes a table of operations.
-func list(w *strings.Builder, title string, ops []*protocol.Operation, row func(*protocol.Operation) string) {
-	fmt.Fprintf(w, "\n### %s: %d\n\n", title, len(ops))
-	if len(ops) == 0 {
-		w.WriteString("None.\n")
-		return
+// listMissing writes the names of the operations without a handler.
+func listMissing(w *strings.Builder, ops []*protocol.Operation) {
+	if len(ops) > 0 {
+		fmt.Fprintf(w, "\n### Not implemented: %d\n\n", len(ops))
 	}
-	w.WriteString(row(nil))
 	for _, op := range ops {
-		w.WriteString(row(op))
+		fmt.Fprintf(w, "- `%s`\n", op.Name)
 	}
 }
 
-// answeredRow returns the row of an operation with a handler, or the header of the table for nil.
-func (s service) answeredRow(op *protocol.Operation) string {
-	if op == nil {
-		return "| operation | access | may be needed | pages | client token | dry run |\n| --- | --- | --- | --- | --- | --- |\n"
-	}
+const header = `| Operation | Access level | Permissions | Pagination | Idempotency token | Dry run |
+| --- | --- | --- | --- | --- | --- |
+`
+
+// row returns the table row of an implemented operation.
+func (s service) row(op *protocol.Operation) string {
 	level, needed := "", ""
 	for _, row := range actions.Rows(s.API.Service.Name) {
 		if row.Operation == op.Name {
@@ -173,15 +174,6 @@ func (s service) answeredRow(op *protocol.Operation) string {
 		}
 	}
 	return fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s |\n", op.Name, level, needed, pages(op.Notes), name(op.Notes.ClientToken), mark(op.Notes.DryRun))
-}
-
-// otherRow returns the row of an operation without a handler, or the header of the table for nil.
-func (s service) otherRow(op *protocol.Operation) string {
-	if op == nil {
-		return "| operation | pages | client token | dry run | filters |\n| --- | --- | --- | --- | --- |\n"
-	}
-	n := op.Notes
-	return fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", op.Name, pages(n), name(n.ClientToken), mark(n.DryRun), mark(n.Filters))
 }
 
 // listFilters writes the filters of the operations with a handler.

@@ -17,86 +17,11 @@ import (
 //go:embed autoscalingapi_gen.txt
 var tables string
 
-// API makes the tables of Auto Scaling. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of Auto Scaling. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
-	{In: (*autoscaling.AttachInstancesInput)(nil), Out: (*autoscaling.AttachInstancesOutput)(nil)},
-	{In: (*autoscaling.AttachLoadBalancerTargetGroupsInput)(nil), Out: (*autoscaling.AttachLoadBalancerTargetGroupsOutput)(nil)},
-	{},
-	{In: (*autoscaling.AttachTrafficSourcesInput)(nil), Out: (*autoscaling.AttachTrafficSourcesOutput)(nil)},
-	{In: (*autoscaling.BatchDeleteScheduledActionInput)(nil), Out: (*autoscaling.BatchDeleteScheduledActionOutput)(nil)},
-	{In: (*autoscaling.BatchPutScheduledUpdateGroupActionInput)(nil), Out: (*autoscaling.BatchPutScheduledUpdateGroupActionOutput)(nil)},
-	{In: (*autoscaling.CancelInstanceRefreshInput)(nil), Out: (*autoscaling.CancelInstanceRefreshOutput)(nil)},
-	{In: (*autoscaling.CompleteLifecycleActionInput)(nil), Out: (*autoscaling.CompleteLifecycleActionOutput)(nil)},
-	{In: (*autoscaling.CreateAutoScalingGroupInput)(nil), Out: (*autoscaling.CreateAutoScalingGroupOutput)(nil)},
-	{},
-	{In: (*autoscaling.CreateOrUpdateTagsInput)(nil), Out: (*autoscaling.CreateOrUpdateTagsOutput)(nil)},
-	{In: (*autoscaling.DeleteAutoScalingGroupInput)(nil), Out: (*autoscaling.DeleteAutoScalingGroupOutput)(nil)},
-	{},
-	{In: (*autoscaling.DeleteLifecycleHookInput)(nil), Out: (*autoscaling.DeleteLifecycleHookOutput)(nil)},
-	{In: (*autoscaling.DeleteNotificationConfigurationInput)(nil), Out: (*autoscaling.DeleteNotificationConfigurationOutput)(nil)},
-	{In: (*autoscaling.DeletePolicyInput)(nil), Out: (*autoscaling.DeletePolicyOutput)(nil)},
-	{In: (*autoscaling.DeleteScheduledActionInput)(nil), Out: (*autoscaling.DeleteScheduledActionOutput)(nil)},
-	{In: (*autoscaling.DeleteTagsInput)(nil), Out: (*autoscaling.DeleteTagsOutput)(nil)},
-	{In: (*autoscaling.DeleteWarmPoolInput)(nil), Out: (*autoscaling.DeleteWarmPoolOutput)(nil)},
-	{In: (*autoscaling.DescribeAccountLimitsInput)(nil), Out: (*autoscaling.DescribeAccountLimitsOutput)(nil)},
-	{},
-	{In: (*autoscaling.DescribeAdjustmentTypesInput)(nil), Out: (*autoscaling.DescribeAdjustmentTypesOutput)(nil)},
-	{In: (*autoscaling.DescribeAutoScalingGroupsInput)(nil), Out: (*autoscaling.DescribeAutoScalingGroupsOutput)(nil)},
-	{In: (*autoscaling.DescribeAutoScalingInstancesInput)(nil), Out: (*autoscaling.DescribeAutoScalingInstancesOutput)(nil)},
-	{In: (*autoscaling.DescribeAutoScalingNotificationTypesInput)(nil), Out: (*autoscaling.DescribeAutoScalingNotificationTypesOutput)(nil)},
-	{In: (*autoscaling.DescribeInstanceRefreshesInput)(nil), Out: (*autoscaling.DescribeInstanceRefreshesOutput)(nil)},
-	{},
-	{In: (*autoscaling.DescribeLifecycleHookTypesInput)(nil), Out: (*autoscaling.DescribeLifecycleHookTypesOutput)(nil)},
-	{In: (*autoscaling.DescribeLifecycleHooksInput)(nil), Out: (*autoscaling.DescribeLifecycleHooksOutput)(nil)},
-	{In: (*autoscaling.DescribeLoadBalancerTargetGroupsInput)(nil), Out: (*autoscaling.DescribeLoadBalancerTargetGroupsOutput)(nil)},
-	{},
-	{In: (*autoscaling.DescribeMetricCollectionTypesInput)(nil), Out: (*autoscaling.DescribeMetricCollectionTypesOutput)(nil)},
-	{In: (*autoscaling.DescribeNotificationConfigurationsInput)(nil), Out: (*autoscaling.DescribeNotificationConfigurationsOutput)(nil)},
-	{In: (*autoscaling.DescribePoliciesInput)(nil), Out: (*autoscaling.DescribePoliciesOutput)(nil)},
-	{In: (*autoscaling.DescribeScalingActivitiesInput)(nil), Out: (*autoscaling.DescribeScalingActivitiesOutput)(nil)},
-	{In: (*autoscaling.DescribeScalingProcessTypesInput)(nil), Out: (*autoscaling.DescribeScalingProcessTypesOutput)(nil)},
-	{In: (*autoscaling.DescribeScheduledActionsInput)(nil), Out: (*autoscaling.DescribeScheduledActionsOutput)(nil)},
-	{In: (*autoscaling.DescribeTagsInput)(nil), Out: (*autoscaling.DescribeTagsOutput)(nil)},
-	{In: (*autoscaling.DescribeTerminationPolicyTypesInput)(nil), Out: (*autoscaling.DescribeTerminationPolicyTypesOutput)(nil)},
-	{In: (*autoscaling.DescribeTrafficSourcesInput)(nil), Out: (*autoscaling.DescribeTrafficSourcesOutput)(nil)},
-	{In: (*autoscaling.DescribeWarmPoolInput)(nil), Out: (*autoscaling.DescribeWarmPoolOutput)(nil)},
-	{In: (*autoscaling.DetachInstancesInput)(nil), Out: (*autoscaling.DetachInstancesOutput)(nil)},
-	{In: (*autoscaling.DetachLoadBalancerTargetGroupsInput)(nil), Out: (*autoscaling.DetachLoadBalancerTargetGroupsOutput)(nil)},
-	{},
-	{In: (*autoscaling.DetachTrafficSourcesInput)(nil), Out: (*autoscaling.DetachTrafficSourcesOutput)(nil)},
-	{In: (*autoscaling.DisableMetricsCollectionInput)(nil), Out: (*autoscaling.DisableMetricsCollectionOutput)(nil)},
-	{In: (*autoscaling.EnableMetricsCollectionInput)(nil), Out: (*autoscaling.EnableMetricsCollectionOutput)(nil)},
-	{In: (*autoscaling.EnterStandbyInput)(nil), Out: (*autoscaling.EnterStandbyOutput)(nil)},
-	{In: (*autoscaling.ExecutePolicyInput)(nil), Out: (*autoscaling.ExecutePolicyOutput)(nil)},
-	{In: (*autoscaling.ExitStandbyInput)(nil), Out: (*autoscaling.ExitStandbyOutput)(nil)},
-	{},
-	{},
-	{},
-	{In: (*autoscaling.PutLifecycleHookInput)(nil), Out: (*autoscaling.PutLifecycleHookOutput)(nil)},
-	{In: (*autoscaling.PutNotificationConfigurationInput)(nil), Out: (*autoscaling.PutNotificationConfigurationOutput)(nil)},
-	{In: (*autoscaling.PutScalingPolicyInput)(nil), Out: (*autoscaling.PutScalingPolicyOutput)(nil)},
-	{In: (*autoscaling.PutScheduledUpdateGroupActionInput)(nil), Out: (*autoscaling.PutScheduledUpdateGroupActionOutput)(nil)},
-	{In: (*autoscaling.PutWarmPoolInput)(nil), Out: (*autoscaling.PutWarmPoolOutput)(nil)},
-	{In: (*autoscaling.RecordLifecycleActionHeartbeatInput)(nil), Out: (*autoscaling.RecordLifecycleActionHeartbeatOutput)(nil)},
-	{In: (*autoscaling.ResumeProcessesInput)(nil), Out: (*autoscaling.ResumeProcessesOutput)(nil)},
-	{In: (*autoscaling.RollbackInstanceRefreshInput)(nil), Out: (*autoscaling.RollbackInstanceRefreshOutput)(nil)},
-	{In: (*autoscaling.SetDesiredCapacityInput)(nil), Out: (*autoscaling.SetDesiredCapacityOutput)(nil)},
-	{In: (*autoscaling.SetInstanceHealthInput)(nil), Out: (*autoscaling.SetInstanceHealthOutput)(nil)},
-	{In: (*autoscaling.SetInstanceProtectionInput)(nil), Out: (*autoscaling.SetInstanceProtectionOutput)(nil)},
-	{In: (*autoscaling.StartInstanceRefreshInput)(nil), Out: (*autoscaling.StartInstanceRefreshOutput)(nil)},
-	{In: (*autoscaling.SuspendProcessesInput)(nil), Out: (*autoscaling.SuspendProcessesOutput)(nil)},
-	{In: (*autoscaling.TerminateInstanceInAutoScalingGroupInput)(nil), Out: (*autoscaling.TerminateInstanceInAutoScalingGroupOutput)(nil)},
-	{In: (*autoscaling.UpdateAutoScalingGroupInput)(nil), Out: (*autoscaling.UpdateAutoScalingGroupOutput)(nil)},
-}
-
-var every = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*autoscaling.AttachInstancesInput)(nil), Out: (*autoscaling.AttachInstancesOutput)(nil)},
 	{In: (*autoscaling.AttachLoadBalancerTargetGroupsInput)(nil), Out: (*autoscaling.AttachLoadBalancerTargetGroupsOutput)(nil)},
 	{In: (*autoscaling.AttachLoadBalancersInput)(nil), Out: (*autoscaling.AttachLoadBalancersOutput)(nil)},

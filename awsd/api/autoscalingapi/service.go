@@ -1,5 +1,7 @@
 package autoscalingapi
 
+//hive:api protocol=awsQuery namespace=http://autoscaling.amazonaws.com/doc/2011-01-01/
+
 import (
 	"net/http"
 	"strings"

@@ -17,78 +17,11 @@ import (
 //go:embed cloudtrailapi_gen.txt
 var tables string
 
-// API makes the tables of CloudTrail. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of CloudTrail. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*cloudtrail.LookupEventsInput)(nil), Out: (*cloudtrail.LookupEventsOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-}
-
-var every = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*cloudtrail.AddTagsInput)(nil), Out: (*cloudtrail.AddTagsOutput)(nil)},
 	{In: (*cloudtrail.CancelQueryInput)(nil), Out: (*cloudtrail.CancelQueryOutput)(nil)},
 	{In: (*cloudtrail.CreateChannelInput)(nil), Out: (*cloudtrail.CreateChannelOutput)(nil)},

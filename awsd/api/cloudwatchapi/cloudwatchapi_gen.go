@@ -18,73 +18,11 @@ import (
 //go:embed cloudwatchapi_gen.txt
 var tables string
 
-// API makes the tables of CloudWatch. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of CloudWatch. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
-	{},
-	{},
-	{},
-	{In: (*cloudwatch.DeleteAlarmsInput)(nil), Out: (*cloudwatch.DeleteAlarmsOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*cloudwatch.DescribeAlarmHistoryInput)(nil), Out: (*cloudwatch.DescribeAlarmHistoryOutput)(nil)},
-	{In: (*cloudwatch.DescribeAlarmsInput)(nil), Out: (*cloudwatch.DescribeAlarmsOutput)(nil)},
-	{In: (*cloudwatch.DescribeAlarmsForMetricInput)(nil), Out: (*cloudwatch.DescribeAlarmsForMetricOutput)(nil)},
-	{},
-	{},
-	{In: (*cloudwatch.DisableAlarmActionsInput)(nil), Out: (*cloudwatch.DisableAlarmActionsOutput)(nil)},
-	{},
-	{},
-	{In: (*cloudwatch.EnableAlarmActionsInput)(nil), Out: (*cloudwatch.EnableAlarmActionsOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*cloudwatch.GetMetricDataInput)(nil), Out: (*cloudwatch.GetMetricDataOutput)(nil)},
-	{In: (*cloudwatch.GetMetricStatisticsInput)(nil), Out: (*cloudwatch.GetMetricStatisticsOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*cloudwatch.ListMetricsInput)(nil), Out: (*cloudwatch.ListMetricsOutput)(nil)},
-	{In: (*cloudwatch.ListTagsForResourceInput)(nil), Out: (*cloudwatch.ListTagsForResourceOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*cloudwatch.PutMetricAlarmInput)(nil), Out: (*cloudwatch.PutMetricAlarmOutput)(nil)},
-	{In: (*cloudwatch.PutMetricDataInput)(nil), Out: (*cloudwatch.PutMetricDataOutput)(nil)},
-	{},
-	{In: (*cloudwatch.SetAlarmStateInput)(nil), Out: (*cloudwatch.SetAlarmStateOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{In: (*cloudwatch.TagResourceInput)(nil), Out: (*cloudwatch.TagResourceOutput)(nil)},
-	{In: (*cloudwatch.UntagResourceInput)(nil), Out: (*cloudwatch.UntagResourceOutput)(nil)},
-	{},
-	{},
-}
-
-var every = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*cloudwatch.AssociateDatasetKmsKeyInput)(nil), Out: (*cloudwatch.AssociateDatasetKmsKeyOutput)(nil)},
 	{In: (*cloudwatch.CreateResourceMetricsConfigurationInput)(nil), Out: (*cloudwatch.CreateResourceMetricsConfigurationOutput)(nil)},
 	{In: (*cloudwatch.DeleteAlarmMuteRuleInput)(nil), Out: (*cloudwatch.DeleteAlarmMuteRuleOutput)(nil)},

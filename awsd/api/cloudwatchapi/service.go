@@ -1,5 +1,7 @@
 package cloudwatchapi
 
+//hive:api protocol=awsQuery signs=monitoring namespace=http://monitoring.amazonaws.com/doc/2010-08-01/
+
 import (
 	"net/http"
 

@@ -17,26 +17,11 @@ import (
 //go:embed dlmapi_gen.txt
 var tables string
 
-// API makes the tables of Data Lifecycle Manager. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of Data Lifecycle Manager. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
-	{In: (*dlm.CreateLifecyclePolicyInput)(nil), Out: (*dlm.CreateLifecyclePolicyOutput)(nil)},
-	{In: (*dlm.DeleteLifecyclePolicyInput)(nil), Out: (*dlm.DeleteLifecyclePolicyOutput)(nil)},
-	{In: (*dlm.GetLifecyclePoliciesInput)(nil), Out: (*dlm.GetLifecyclePoliciesOutput)(nil)},
-	{In: (*dlm.GetLifecyclePolicyInput)(nil), Out: (*dlm.GetLifecyclePolicyOutput)(nil)},
-	{In: (*dlm.ListTagsForResourceInput)(nil), Out: (*dlm.ListTagsForResourceOutput)(nil)},
-	{In: (*dlm.TagResourceInput)(nil), Out: (*dlm.TagResourceOutput)(nil)},
-	{In: (*dlm.UntagResourceInput)(nil), Out: (*dlm.UntagResourceOutput)(nil)},
-	{In: (*dlm.UpdateLifecyclePolicyInput)(nil), Out: (*dlm.UpdateLifecyclePolicyOutput)(nil)},
-}
-
-var every = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*dlm.CreateLifecyclePolicyInput)(nil), Out: (*dlm.CreateLifecyclePolicyOutput)(nil)},
 	{In: (*dlm.DeleteLifecyclePolicyInput)(nil), Out: (*dlm.DeleteLifecyclePolicyOutput)(nil)},
 	{In: (*dlm.GetLifecyclePoliciesInput)(nil), Out: (*dlm.GetLifecyclePoliciesOutput)(nil)},

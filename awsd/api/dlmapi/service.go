@@ -1,5 +1,7 @@
 package dlmapi
 
+//hive:api protocol=restJson1
+
 import (
 	"net/http"
 	"strings"

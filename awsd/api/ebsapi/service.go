@@ -1,5 +1,7 @@
 package ebsapi
 
+//hive:api protocol=restJson1
+
 import (
 	"net/http"
 

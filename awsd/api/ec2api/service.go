@@ -1,5 +1,7 @@
 package ec2api
 
+//hive:api protocol=ec2Query namespace=http://ec2.amazonaws.com/doc/2016-11-15/ wire=true
+
 import (
 	"net/http"
 	"strings"

@@ -17,69 +17,11 @@ import (
 //go:embed elbapi_gen.txt
 var tables string
 
-// API makes the tables of Elastic Load Balancing. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of Elastic Load Balancing. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
-	{},
-	{In: (*elasticloadbalancingv2.AddTagsInput)(nil), Out: (*elasticloadbalancingv2.AddTagsOutput)(nil)},
-	{},
-	{In: (*elasticloadbalancingv2.CreateListenerInput)(nil), Out: (*elasticloadbalancingv2.CreateListenerOutput)(nil)},
-	{In: (*elasticloadbalancingv2.CreateLoadBalancerInput)(nil), Out: (*elasticloadbalancingv2.CreateLoadBalancerOutput)(nil)},
-	{},
-	{In: (*elasticloadbalancingv2.CreateTargetGroupInput)(nil), Out: (*elasticloadbalancingv2.CreateTargetGroupOutput)(nil)},
-	{},
-	{In: (*elasticloadbalancingv2.DeleteListenerInput)(nil), Out: (*elasticloadbalancingv2.DeleteListenerOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DeleteLoadBalancerInput)(nil), Out: (*elasticloadbalancingv2.DeleteLoadBalancerOutput)(nil)},
-	{},
-	{},
-	{In: (*elasticloadbalancingv2.DeleteTargetGroupInput)(nil), Out: (*elasticloadbalancingv2.DeleteTargetGroupOutput)(nil)},
-	{},
-	{In: (*elasticloadbalancingv2.DeregisterTargetsInput)(nil), Out: (*elasticloadbalancingv2.DeregisterTargetsOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeAccountLimitsInput)(nil), Out: (*elasticloadbalancingv2.DescribeAccountLimitsOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeCapacityReservationInput)(nil), Out: (*elasticloadbalancingv2.DescribeCapacityReservationOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeListenerAttributesInput)(nil), Out: (*elasticloadbalancingv2.DescribeListenerAttributesOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeListenerCertificatesInput)(nil), Out: (*elasticloadbalancingv2.DescribeListenerCertificatesOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeListenersInput)(nil), Out: (*elasticloadbalancingv2.DescribeListenersOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeLoadBalancerAttributesInput)(nil), Out: (*elasticloadbalancingv2.DescribeLoadBalancerAttributesOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeLoadBalancersInput)(nil), Out: (*elasticloadbalancingv2.DescribeLoadBalancersOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeRulesInput)(nil), Out: (*elasticloadbalancingv2.DescribeRulesOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeSSLPoliciesInput)(nil), Out: (*elasticloadbalancingv2.DescribeSSLPoliciesOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeTagsInput)(nil), Out: (*elasticloadbalancingv2.DescribeTagsOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeTargetGroupAttributesInput)(nil), Out: (*elasticloadbalancingv2.DescribeTargetGroupAttributesOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeTargetGroupsInput)(nil), Out: (*elasticloadbalancingv2.DescribeTargetGroupsOutput)(nil)},
-	{In: (*elasticloadbalancingv2.DescribeTargetHealthInput)(nil), Out: (*elasticloadbalancingv2.DescribeTargetHealthOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*elasticloadbalancingv2.ModifyListenerInput)(nil), Out: (*elasticloadbalancingv2.ModifyListenerOutput)(nil)},
-	{In: (*elasticloadbalancingv2.ModifyListenerAttributesInput)(nil), Out: (*elasticloadbalancingv2.ModifyListenerAttributesOutput)(nil)},
-	{In: (*elasticloadbalancingv2.ModifyLoadBalancerAttributesInput)(nil), Out: (*elasticloadbalancingv2.ModifyLoadBalancerAttributesOutput)(nil)},
-	{},
-	{In: (*elasticloadbalancingv2.ModifyTargetGroupInput)(nil), Out: (*elasticloadbalancingv2.ModifyTargetGroupOutput)(nil)},
-	{In: (*elasticloadbalancingv2.ModifyTargetGroupAttributesInput)(nil), Out: (*elasticloadbalancingv2.ModifyTargetGroupAttributesOutput)(nil)},
-	{},
-	{In: (*elasticloadbalancingv2.RegisterTargetsInput)(nil), Out: (*elasticloadbalancingv2.RegisterTargetsOutput)(nil)},
-	{},
-	{In: (*elasticloadbalancingv2.RemoveTagsInput)(nil), Out: (*elasticloadbalancingv2.RemoveTagsOutput)(nil)},
-	{},
-	{In: (*elasticloadbalancingv2.SetIpAddressTypeInput)(nil), Out: (*elasticloadbalancingv2.SetIpAddressTypeOutput)(nil)},
-	{},
-	{In: (*elasticloadbalancingv2.SetSecurityGroupsInput)(nil), Out: (*elasticloadbalancingv2.SetSecurityGroupsOutput)(nil)},
-	{In: (*elasticloadbalancingv2.SetSubnetsInput)(nil), Out: (*elasticloadbalancingv2.SetSubnetsOutput)(nil)},
-}
-
-var every = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*elasticloadbalancingv2.AddListenerCertificatesInput)(nil), Out: (*elasticloadbalancingv2.AddListenerCertificatesOutput)(nil)},
 	{In: (*elasticloadbalancingv2.AddTagsInput)(nil), Out: (*elasticloadbalancingv2.AddTagsOutput)(nil)},
 	{In: (*elasticloadbalancingv2.AddTrustStoreRevocationsInput)(nil), Out: (*elasticloadbalancingv2.AddTrustStoreRevocationsOutput)(nil)},

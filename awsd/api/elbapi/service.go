@@ -1,5 +1,9 @@
 package elbapi
 
+//hive:api protocol=awsQuery sdk=elasticloadbalancingv2 signs=elasticloadbalancing
+//hive:api namespace=http://elasticloadbalancing.amazonaws.com/doc/2015-12-01/
+//hive:api cli=elbv2 scenario=elasticloadbalancing wire=true
+
 import (
 	"net/http"
 	"strings"

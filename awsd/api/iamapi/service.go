@@ -1,5 +1,7 @@
 package iamapi
 
+//hive:api protocol=awsQuery namespace=https://iam.amazonaws.com/doc/2010-05-08/ wire=true
+
 import (
 	"strings"
 

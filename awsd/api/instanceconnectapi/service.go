@@ -1,5 +1,8 @@
 package instanceconnectapi
 
+//hive:api protocol=awsJson1_1 sdk=ec2instanceconnect signs=ec2-instance-connect
+//hive:api cli=ec2-instance-connect scenario=ec2-instance-connect
+
 import (
 	"net/http"
 

@@ -17,15 +17,11 @@ import (
 //go:embed kmsapi_gen.txt
 var tables string
 
-// API makes the tables of KMS. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of KMS. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*kms.CancelKeyDeletionInput)(nil), Out: (*kms.CancelKeyDeletionOutput)(nil)},
 	{In: (*kms.CreateAliasInput)(nil), Out: (*kms.CreateAliasOutput)(nil)},
 	{In: (*kms.CreateKeyInput)(nil), Out: (*kms.CreateKeyOutput)(nil)},
@@ -55,38 +51,33 @@ var answered = [...]protocol.Types{
 	{In: (*kms.UntagResourceInput)(nil), Out: (*kms.UntagResourceOutput)(nil)},
 	{In: (*kms.UpdateAliasInput)(nil), Out: (*kms.UpdateAliasOutput)(nil)},
 	{In: (*kms.UpdateKeyDescriptionInput)(nil), Out: (*kms.UpdateKeyDescriptionOutput)(nil)},
-}
-
-var every = [...]protocol.Types{
-	{In: (*kms.CancelKeyDeletionInput)(nil), Out: (*kms.CancelKeyDeletionOutput)(nil)},
-	{In: (*kms.CreateAliasInput)(nil), Out: (*kms.CreateAliasOutput)(nil)},
-	{In: (*kms.CreateKeyInput)(nil), Out: (*kms.CreateKeyOutput)(nil)},
-	{In: (*kms.DecryptInput)(nil), Out: (*kms.DecryptOutput)(nil)},
-	{In: (*kms.DeleteAliasInput)(nil), Out: (*kms.DeleteAliasOutput)(nil)},
-	{In: (*kms.DescribeKeyInput)(nil), Out: (*kms.DescribeKeyOutput)(nil)},
-	{In: (*kms.DisableKeyInput)(nil), Out: (*kms.DisableKeyOutput)(nil)},
-	{In: (*kms.DisableKeyRotationInput)(nil), Out: (*kms.DisableKeyRotationOutput)(nil)},
-	{In: (*kms.EnableKeyInput)(nil), Out: (*kms.EnableKeyOutput)(nil)},
-	{In: (*kms.EnableKeyRotationInput)(nil), Out: (*kms.EnableKeyRotationOutput)(nil)},
-	{In: (*kms.EncryptInput)(nil), Out: (*kms.EncryptOutput)(nil)},
-	{In: (*kms.GenerateDataKeyInput)(nil), Out: (*kms.GenerateDataKeyOutput)(nil)},
-	{In: (*kms.GenerateDataKeyWithoutPlaintextInput)(nil), Out: (*kms.GenerateDataKeyWithoutPlaintextOutput)(nil)},
-	{In: (*kms.GenerateRandomInput)(nil), Out: (*kms.GenerateRandomOutput)(nil)},
-	{In: (*kms.GetKeyPolicyInput)(nil), Out: (*kms.GetKeyPolicyOutput)(nil)},
-	{In: (*kms.GetKeyRotationStatusInput)(nil), Out: (*kms.GetKeyRotationStatusOutput)(nil)},
-	{In: (*kms.ListAliasesInput)(nil), Out: (*kms.ListAliasesOutput)(nil)},
-	{In: (*kms.ListKeyPoliciesInput)(nil), Out: (*kms.ListKeyPoliciesOutput)(nil)},
-	{In: (*kms.ListKeyRotationsInput)(nil), Out: (*kms.ListKeyRotationsOutput)(nil)},
-	{In: (*kms.ListKeysInput)(nil), Out: (*kms.ListKeysOutput)(nil)},
-	{In: (*kms.ListResourceTagsInput)(nil), Out: (*kms.ListResourceTagsOutput)(nil)},
-	{In: (*kms.PutKeyPolicyInput)(nil), Out: (*kms.PutKeyPolicyOutput)(nil)},
-	{In: (*kms.ReEncryptInput)(nil), Out: (*kms.ReEncryptOutput)(nil)},
-	{In: (*kms.RotateKeyOnDemandInput)(nil), Out: (*kms.RotateKeyOnDemandOutput)(nil)},
-	{In: (*kms.ScheduleKeyDeletionInput)(nil), Out: (*kms.ScheduleKeyDeletionOutput)(nil)},
-	{In: (*kms.TagResourceInput)(nil), Out: (*kms.TagResourceOutput)(nil)},
-	{In: (*kms.UntagResourceInput)(nil), Out: (*kms.UntagResourceOutput)(nil)},
-	{In: (*kms.UpdateAliasInput)(nil), Out: (*kms.UpdateAliasOutput)(nil)},
-	{In: (*kms.UpdateKeyDescriptionInput)(nil), Out: (*kms.UpdateKeyDescriptionOutput)(nil)},
+	{}, // ConnectCustomKeyStore
+	{}, // CreateCustomKeyStore
+	{}, // CreateGrant
+	{}, // Decapsulate
+	{}, // DeleteCustomKeyStore
+	{}, // DeleteImportedKeyMaterial
+	{}, // DeriveSharedSecret
+	{}, // DescribeCustomKeyStores
+	{}, // DisconnectCustomKeyStore
+	{}, // Encapsulate
+	{}, // GenerateDataKeyPair
+	{}, // GenerateDataKeyPairWithoutPlaintext
+	{}, // GenerateMac
+	{}, // GetKeyLastUsage
+	{}, // GetParametersForImport
+	{}, // GetPublicKey
+	{}, // ImportKeyMaterial
+	{}, // ListGrants
+	{}, // ListRetirableGrants
+	{}, // ReplicateKey
+	{}, // RetireGrant
+	{}, // RevokeGrant
+	{}, // Sign
+	{}, // UpdateCustomKeyStore
+	{}, // UpdatePrimaryRegion
+	{}, // Verify
+	{}, // VerifyMac
 }
 
 var unions = [...]any{}

@@ -1,5 +1,7 @@
 package kmsapi
 
+//hive:api protocol=awsJson1_1
+
 import (
 	"net/http"
 

@@ -17,28 +17,11 @@ import (
 //go:embed rbinapi_gen.txt
 var tables string
 
-// API makes the tables of Recycle Bin. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of Recycle Bin. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
-	{In: (*rbin.CreateRuleInput)(nil), Out: (*rbin.CreateRuleOutput)(nil)},
-	{In: (*rbin.DeleteRuleInput)(nil), Out: (*rbin.DeleteRuleOutput)(nil)},
-	{In: (*rbin.GetRuleInput)(nil), Out: (*rbin.GetRuleOutput)(nil)},
-	{In: (*rbin.ListRulesInput)(nil), Out: (*rbin.ListRulesOutput)(nil)},
-	{In: (*rbin.ListTagsForResourceInput)(nil), Out: (*rbin.ListTagsForResourceOutput)(nil)},
-	{In: (*rbin.LockRuleInput)(nil), Out: (*rbin.LockRuleOutput)(nil)},
-	{In: (*rbin.TagResourceInput)(nil), Out: (*rbin.TagResourceOutput)(nil)},
-	{In: (*rbin.UnlockRuleInput)(nil), Out: (*rbin.UnlockRuleOutput)(nil)},
-	{In: (*rbin.UntagResourceInput)(nil), Out: (*rbin.UntagResourceOutput)(nil)},
-	{In: (*rbin.UpdateRuleInput)(nil), Out: (*rbin.UpdateRuleOutput)(nil)},
-}
-
-var every = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*rbin.CreateRuleInput)(nil), Out: (*rbin.CreateRuleOutput)(nil)},
 	{In: (*rbin.DeleteRuleInput)(nil), Out: (*rbin.DeleteRuleOutput)(nil)},
 	{In: (*rbin.GetRuleInput)(nil), Out: (*rbin.GetRuleOutput)(nil)},

@@ -1,5 +1,7 @@
 package rbinapi
 
+//hive:api protocol=restJson1
+
 import (
 	"net/http"
 	"strings"

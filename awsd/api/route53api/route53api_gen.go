@@ -17,89 +17,11 @@ import (
 //go:embed route53api_gen.txt
 var tables string
 
-// API makes the tables of Route 53. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of Route 53. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
-	{},
-	{In: (*route53.AssociateVPCWithHostedZoneInput)(nil), Out: (*route53.AssociateVPCWithHostedZoneOutput)(nil)},
-	{},
-	{In: (*route53.ChangeResourceRecordSetsInput)(nil), Out: (*route53.ChangeResourceRecordSetsOutput)(nil)},
-	{In: (*route53.ChangeTagsForResourceInput)(nil), Out: (*route53.ChangeTagsForResourceOutput)(nil)},
-	{},
-	{},
-	{In: (*route53.CreateHostedZoneInput)(nil), Out: (*route53.CreateHostedZoneOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*route53.DeleteHostedZoneInput)(nil), Out: (*route53.DeleteHostedZoneOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*route53.DisassociateVPCFromHostedZoneInput)(nil), Out: (*route53.DisassociateVPCFromHostedZoneOutput)(nil)},
-	{},
-	{},
-	{In: (*route53.GetChangeInput)(nil), Out: (*route53.GetChangeOutput)(nil)},
-	{},
-	{In: (*route53.GetDNSSECInput)(nil), Out: (*route53.GetDNSSECOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*route53.GetHostedZoneInput)(nil), Out: (*route53.GetHostedZoneOutput)(nil)},
-	{In: (*route53.GetHostedZoneCountInput)(nil), Out: (*route53.GetHostedZoneCountOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*route53.ListHealthChecksInput)(nil), Out: (*route53.ListHealthChecksOutput)(nil)},
-	{In: (*route53.ListHostedZonesInput)(nil), Out: (*route53.ListHostedZonesOutput)(nil)},
-	{In: (*route53.ListHostedZonesByNameInput)(nil), Out: (*route53.ListHostedZonesByNameOutput)(nil)},
-	{In: (*route53.ListHostedZonesByVPCInput)(nil), Out: (*route53.ListHostedZonesByVPCOutput)(nil)},
-	{},
-	{In: (*route53.ListResourceRecordSetsInput)(nil), Out: (*route53.ListResourceRecordSetsOutput)(nil)},
-	{},
-	{In: (*route53.ListTagsForResourceInput)(nil), Out: (*route53.ListTagsForResourceOutput)(nil)},
-	{In: (*route53.ListTagsForResourcesInput)(nil), Out: (*route53.ListTagsForResourcesOutput)(nil)},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{},
-	{In: (*route53.UpdateHostedZoneCommentInput)(nil), Out: (*route53.UpdateHostedZoneCommentOutput)(nil)},
-	{},
-	{},
-	{},
-}
-
-var every = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*route53.ActivateKeySigningKeyInput)(nil), Out: (*route53.ActivateKeySigningKeyOutput)(nil)},
 	{In: (*route53.AssociateVPCWithHostedZoneInput)(nil), Out: (*route53.AssociateVPCWithHostedZoneOutput)(nil)},
 	{In: (*route53.ChangeCidrCollectionInput)(nil), Out: (*route53.ChangeCidrCollectionOutput)(nil)},

@@ -1,5 +1,7 @@
 package route53api
 
+//hive:api protocol=restXmlPaths namespace=https://route53.amazonaws.com/doc/2013-04-01/
+
 import (
 	"net/http"
 	"strings"

@@ -1,5 +1,7 @@
 package s3api
 
+//hive:api protocol=restXml namespace=http://s3.amazonaws.com/doc/2006-03-01/
+
 import (
 	"net/http"
 	"strings"

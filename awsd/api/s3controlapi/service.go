@@ -1,5 +1,7 @@
 package s3controlapi
 
+//hive:api protocol=restXmlPaths signs=s3 namespace=http://awss3control.amazonaws.com/doc/2018-08-20/
+
 import (
 	"net/http"
 

@@ -17,15 +17,11 @@ import (
 //go:embed ssmapi_gen.txt
 var tables string
 
-// API makes the tables of Systems Manager. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of Systems Manager. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*ssm.AddTagsToResourceInput)(nil), Out: (*ssm.AddTagsToResourceOutput)(nil)},
 	{In: (*ssm.DeleteParameterInput)(nil), Out: (*ssm.DeleteParameterOutput)(nil)},
 	{In: (*ssm.DeleteParametersInput)(nil), Out: (*ssm.DeleteParametersOutput)(nil)},
@@ -39,22 +35,145 @@ var answered = [...]protocol.Types{
 	{In: (*ssm.PutParameterInput)(nil), Out: (*ssm.PutParameterOutput)(nil)},
 	{In: (*ssm.RemoveTagsFromResourceInput)(nil), Out: (*ssm.RemoveTagsFromResourceOutput)(nil)},
 	{In: (*ssm.UnlabelParameterVersionInput)(nil), Out: (*ssm.UnlabelParameterVersionOutput)(nil)},
-}
-
-var every = [...]protocol.Types{
-	{In: (*ssm.AddTagsToResourceInput)(nil), Out: (*ssm.AddTagsToResourceOutput)(nil)},
-	{In: (*ssm.DeleteParameterInput)(nil), Out: (*ssm.DeleteParameterOutput)(nil)},
-	{In: (*ssm.DeleteParametersInput)(nil), Out: (*ssm.DeleteParametersOutput)(nil)},
-	{In: (*ssm.DescribeParametersInput)(nil), Out: (*ssm.DescribeParametersOutput)(nil)},
-	{In: (*ssm.GetParameterInput)(nil), Out: (*ssm.GetParameterOutput)(nil)},
-	{In: (*ssm.GetParameterHistoryInput)(nil), Out: (*ssm.GetParameterHistoryOutput)(nil)},
-	{In: (*ssm.GetParametersInput)(nil), Out: (*ssm.GetParametersOutput)(nil)},
-	{In: (*ssm.GetParametersByPathInput)(nil), Out: (*ssm.GetParametersByPathOutput)(nil)},
-	{In: (*ssm.LabelParameterVersionInput)(nil), Out: (*ssm.LabelParameterVersionOutput)(nil)},
-	{In: (*ssm.ListTagsForResourceInput)(nil), Out: (*ssm.ListTagsForResourceOutput)(nil)},
-	{In: (*ssm.PutParameterInput)(nil), Out: (*ssm.PutParameterOutput)(nil)},
-	{In: (*ssm.RemoveTagsFromResourceInput)(nil), Out: (*ssm.RemoveTagsFromResourceOutput)(nil)},
-	{In: (*ssm.UnlabelParameterVersionInput)(nil), Out: (*ssm.UnlabelParameterVersionOutput)(nil)},
+	{}, // AssociateOpsItemRelatedItem
+	{}, // CancelCommand
+	{}, // CancelMaintenanceWindowExecution
+	{}, // CreateActivation
+	{}, // CreateAssociation
+	{}, // CreateAssociationBatch
+	{}, // CreateCloudConnector
+	{}, // CreateDocument
+	{}, // CreateMaintenanceWindow
+	{}, // CreateOpsItem
+	{}, // CreateOpsMetadata
+	{}, // CreatePatchBaseline
+	{}, // CreateResourceDataSync
+	{}, // DeleteActivation
+	{}, // DeleteAssociation
+	{}, // DeleteCloudConnector
+	{}, // DeleteDocument
+	{}, // DeleteInventory
+	{}, // DeleteMaintenanceWindow
+	{}, // DeleteOpsItem
+	{}, // DeleteOpsMetadata
+	{}, // DeletePatchBaseline
+	{}, // DeleteResourceDataSync
+	{}, // DeleteResourcePolicy
+	{}, // DeregisterManagedInstance
+	{}, // DeregisterPatchBaselineForPatchGroup
+	{}, // DeregisterTargetFromMaintenanceWindow
+	{}, // DeregisterTaskFromMaintenanceWindow
+	{}, // DescribeActivations
+	{}, // DescribeAssociation
+	{}, // DescribeAssociationExecutionTargets
+	{}, // DescribeAssociationExecutions
+	{}, // DescribeAutomationExecutions
+	{}, // DescribeAutomationStepExecutions
+	{}, // DescribeAvailablePatches
+	{}, // DescribeDocument
+	{}, // DescribeDocumentPermission
+	{}, // DescribeEffectiveInstanceAssociations
+	{}, // DescribeEffectivePatchesForPatchBaseline
+	{}, // DescribeInstanceAssociationsStatus
+	{}, // DescribeInstanceInformation
+	{}, // DescribeInstancePatchStates
+	{}, // DescribeInstancePatchStatesForPatchGroup
+	{}, // DescribeInstancePatches
+	{}, // DescribeInstanceProperties
+	{}, // DescribeInventoryDeletions
+	{}, // DescribeMaintenanceWindowExecutionTaskInvocations
+	{}, // DescribeMaintenanceWindowExecutionTasks
+	{}, // DescribeMaintenanceWindowExecutions
+	{}, // DescribeMaintenanceWindowSchedule
+	{}, // DescribeMaintenanceWindowTargets
+	{}, // DescribeMaintenanceWindowTasks
+	{}, // DescribeMaintenanceWindows
+	{}, // DescribeMaintenanceWindowsForTarget
+	{}, // DescribeOpsItems
+	{}, // DescribePatchBaselines
+	{}, // DescribePatchGroupState
+	{}, // DescribePatchGroups
+	{}, // DescribePatchProperties
+	{}, // DescribeSessions
+	{}, // DisassociateOpsItemRelatedItem
+	{}, // GetAccessToken
+	{}, // GetAutomationExecution
+	{}, // GetCalendarState
+	{}, // GetCloudConnector
+	{}, // GetCommandInvocation
+	{}, // GetConnectionStatus
+	{}, // GetDefaultPatchBaseline
+	{}, // GetDeployablePatchSnapshotForInstance
+	{}, // GetDocument
+	{}, // GetExecutionPreview
+	{}, // GetInventory
+	{}, // GetInventorySchema
+	{}, // GetMaintenanceWindow
+	{}, // GetMaintenanceWindowExecution
+	{}, // GetMaintenanceWindowExecutionTask
+	{}, // GetMaintenanceWindowExecutionTaskInvocation
+	{}, // GetMaintenanceWindowTask
+	{}, // GetOpsItem
+	{}, // GetOpsMetadata
+	{}, // GetOpsSummary
+	{}, // GetPatchBaseline
+	{}, // GetPatchBaselineForPatchGroup
+	{}, // GetResourcePolicies
+	{}, // GetServiceSetting
+	{}, // ListAssociationVersions
+	{}, // ListAssociations
+	{}, // ListCloudConnectors
+	{}, // ListCommandInvocations
+	{}, // ListCommands
+	{}, // ListComplianceItems
+	{}, // ListComplianceSummaries
+	{}, // ListDocumentMetadataHistory
+	{}, // ListDocumentVersions
+	{}, // ListDocuments
+	{}, // ListInventoryEntries
+	{}, // ListNodes
+	{}, // ListNodesSummary
+	{}, // ListOpsItemEvents
+	{}, // ListOpsItemRelatedItems
+	{}, // ListOpsMetadata
+	{}, // ListResourceComplianceSummaries
+	{}, // ListResourceDataSync
+	{}, // ModifyDocumentPermission
+	{}, // PutComplianceItems
+	{}, // PutInventory
+	{}, // PutResourcePolicy
+	{}, // RegisterDefaultPatchBaseline
+	{}, // RegisterPatchBaselineForPatchGroup
+	{}, // RegisterTargetWithMaintenanceWindow
+	{}, // RegisterTaskWithMaintenanceWindow
+	{}, // ResetServiceSetting
+	{}, // ResumeSession
+	{}, // SendAutomationSignal
+	{}, // SendCommand
+	{}, // StartAccessRequest
+	{}, // StartAssociationsOnce
+	{}, // StartAutomationExecution
+	{}, // StartChangeRequestExecution
+	{}, // StartExecutionPreview
+	{}, // StartSession
+	{}, // StopAutomationExecution
+	{}, // TerminateSession
+	{}, // UpdateAssociation
+	{}, // UpdateAssociationStatus
+	{}, // UpdateCloudConnector
+	{}, // UpdateDocument
+	{}, // UpdateDocumentDefaultVersion
+	{}, // UpdateDocumentMetadata
+	{}, // UpdateMaintenanceWindow
+	{}, // UpdateMaintenanceWindowTarget
+	{}, // UpdateMaintenanceWindowTask
+	{}, // UpdateManagedInstanceRole
+	{}, // UpdateOpsItem
+	{}, // UpdateOpsMetadata
+	{}, // UpdatePatchBaseline
+	{}, // UpdateResourceDataSync
+	{}, // UpdateServiceSetting
+	{}, // ValidateCloudConnector
 }
 
 var unions = [...]any{}

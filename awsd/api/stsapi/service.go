@@ -1,5 +1,7 @@
 package stsapi
 
+//hive:api protocol=awsQuery namespace=https://sts.amazonaws.com/doc/2011-06-15/ wire=true
+
 import (
 	"slices"
 	"strings"

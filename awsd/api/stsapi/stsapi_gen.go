@@ -17,29 +17,11 @@ import (
 //go:embed stsapi_gen.txt
 var tables string
 
-// API makes the tables of STS. It costs next to nothing: an operation's part is read when it is first
-// asked for.
-func API() *protocol.API { return protocol.New(service(), tables, answered[:], unions[:]) }
+// API returns the tables of STS. An operation is parsed on first use.
+func API() *protocol.API { return protocol.New(service(), tables, operations[:], unions[:]) }
 
-// Every is API with the types of all operations, also of those that no method answers. The program would grow by them.
-func Every() *protocol.API { return protocol.New(service(), tables, every[:], unions[:]) }
-
-// answered are the types of the table's operations, in its order. Those that no method answers are left out.
-var answered = [...]protocol.Types{
-	{In: (*sts.AssumeRoleInput)(nil), Out: (*sts.AssumeRoleOutput)(nil)},
-	{In: (*sts.AssumeRoleWithSAMLInput)(nil), Out: (*sts.AssumeRoleWithSAMLOutput)(nil)},
-	{In: (*sts.AssumeRoleWithWebIdentityInput)(nil), Out: (*sts.AssumeRoleWithWebIdentityOutput)(nil)},
-	{},
-	{In: (*sts.DecodeAuthorizationMessageInput)(nil), Out: (*sts.DecodeAuthorizationMessageOutput)(nil)},
-	{In: (*sts.GetAccessKeyInfoInput)(nil), Out: (*sts.GetAccessKeyInfoOutput)(nil)},
-	{In: (*sts.GetCallerIdentityInput)(nil), Out: (*sts.GetCallerIdentityOutput)(nil)},
-	{},
-	{In: (*sts.GetFederationTokenInput)(nil), Out: (*sts.GetFederationTokenOutput)(nil)},
-	{In: (*sts.GetSessionTokenInput)(nil), Out: (*sts.GetSessionTokenOutput)(nil)},
-	{In: (*sts.GetWebIdentityTokenInput)(nil), Out: (*sts.GetWebIdentityTokenOutput)(nil)},
-}
-
-var every = [...]protocol.Types{
+// operations has the types of the table's operations, in its order. Those that the model lacks have none.
+var operations = [...]protocol.Types{
 	{In: (*sts.AssumeRoleInput)(nil), Out: (*sts.AssumeRoleOutput)(nil)},
 	{In: (*sts.AssumeRoleWithSAMLInput)(nil), Out: (*sts.AssumeRoleWithSAMLOutput)(nil)},
 	{In: (*sts.AssumeRoleWithWebIdentityInput)(nil), Out: (*sts.AssumeRoleWithWebIdentityOutput)(nil)},

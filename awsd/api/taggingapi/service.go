@@ -1,5 +1,7 @@
 package taggingapi
 
+//hive:api protocol=awsJson1_1 sdk=resourcegroupstaggingapi
+
 import (
 	"net/http"
 

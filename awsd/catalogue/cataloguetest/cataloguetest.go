@@ -15,6 +15,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"hive/awsd/api"
 	"hive/awsd/catalogue"
 	"hive/awsd/protocol"
 )
@@ -172,7 +173,7 @@ func read(contentType string, body []byte) (e refusal, err error) {
 			Message string `json:"message"`
 		}
 		err := json.Unmarshal(body, &told)
-		return refusal{told.Type, told.Message, []string{"cloudtrail", "dlm", "ebs", "ec2-instance-connect", "kms", "rbin", "ssm", "tagging"}}, err
+		return refusal{told.Type, told.Message, speaking("awsJson1_1", "restJson1")}, err
 	}
 	for d := xml.NewDecoder(bytes.NewReader(body)); ; {
 		token, err := d.Token()
@@ -186,7 +187,9 @@ func read(contentType string, body []byte) (e refusal, err error) {
 		switch {
 		case !ok:
 		case e.services == nil:
-			e.services = map[string][]string{"Response": {"ec2"}, "ErrorResponse": {"iam", "sts", "route53", "monitoring", "autoscaling", "elasticloadbalancing"}, "Error": {"s3"}}[start.Name.Local]
+			e.services = map[string][]string{
+				"Response": {"ec2"}, "Error": {"s3"}, "ErrorResponse": speaking("awsQuery", "restXmlPaths"),
+			}[start.Name.Local]
 		case start.Name.Local == "Code":
 			err = d.DecodeElement(&e.code, &start)
 		case start.Name.Local == "Message":
@@ -196,4 +199,14 @@ func read(contentType string, body []byte) (e refusal, err error) {
 			return e, err
 		}
 	}
+}
+
+// speaking returns the signing names of the services with one of the protocols. speakers handles S3 Control.
+func speaking(protocols ...string) (names []string) {
+	for _, a := range api.All() {
+		if slices.Contains(protocols, a.Protocol) && a.SigningName != "s3" {
+			names = append(names, a.SigningName)
+		}
+	}
+	return names
 }

@@ -11,76 +11,31 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"hive/awsd/api/autoscalingapi"
-	"hive/awsd/api/cloudtrailapi"
-	"hive/awsd/api/dlmapi"
-	"hive/awsd/api/ebsapi"
-	"hive/awsd/api/ec2api"
-	"hive/awsd/api/elbapi"
-	"hive/awsd/api/iamapi"
-	"hive/awsd/api/instanceconnectapi"
-	"hive/awsd/api/kmsapi"
-	"hive/awsd/api/rbinapi"
-	"hive/awsd/api/route53api"
-	"hive/awsd/api/s3api"
 	"hive/awsd/api/s3controlapi"
-	"hive/awsd/api/ssmapi"
-	"hive/awsd/api/stsapi"
-	"hive/awsd/api/taggingapi"
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/ec2"
 	"hive/fsm"
-	"hive/s3"
-	"hive/service/autoscaling"
-	"hive/service/cloudtrail"
-	"hive/service/dlm"
-	"hive/service/ebsdirect"
-	"hive/service/elb"
-	"hive/service/iam"
+	"hive/node"
 	"hive/service/iam/actions"
-	"hive/service/instanceconnect"
-	"hive/service/kms"
-	"hive/service/rbin"
-	"hive/service/route53"
-	"hive/service/ssm"
-	"hive/service/sts"
 )
 
-// models returns all services with their handlers.
-func models() map[string]struct {
+type model struct {
 	api      *protocol.API
 	handlers protocol.Handlers
-} {
-	type model = struct {
-		api      *protocol.API
-		handlers protocol.Handlers
+}
+
+// models returns the node's services by signing name.
+func models() map[string]model {
+	out := map[string]model{}
+	for _, s := range node.Services() {
+		out[s.API.Service.Name] = model{s.API, s.Handlers}
 	}
-	return map[string]model{
-		"ec2":                  {ec2api.Every(), ec2api.Bind(&ec2.Service{})},
-		"ebs":                  {ebsapi.Every(), ebsapi.Bind(&ebsdirect.Service{})},
-		"s3":                   {s3api.Every(), s3api.Bind(&s3.Service{})},
-		"iam":                  {iamapi.Every(), iamapi.Bind(&iam.Service{})},
-		"sts":                  {stsapi.Every(), stsapi.Bind(&sts.Service{})},
-		"tagging":              {taggingapi.Every(), taggingapi.Bind(&ec2.Tagging{})},
-		"route53":              {route53api.Every(), route53api.Bind(&route53.Service{})},
-		"ssm":                  {ssmapi.Every(), ssmapi.Bind(&ssm.Service{})},
-		"kms":                  {kmsapi.Every(), kmsapi.Bind(&kms.Service{})},
-		"autoscaling":          {autoscalingapi.Every(), autoscalingapi.Bind(&autoscaling.Service{})},
-		"dlm":                  {dlmapi.Every(), dlmapi.Bind(&dlm.Service{})},
-		"rbin":                 {rbinapi.Every(), rbinapi.Bind(&rbin.Service{})},
-		"ec2-instance-connect": {instanceconnectapi.Every(), instanceconnectapi.Bind(&instanceconnect.Service{})},
-		"cloudtrail":           {cloudtrailapi.Every(), cloudtrailapi.Bind(&cloudtrail.Trail{})},
-		"elasticloadbalancing": {elbapi.Every(), elbapi.Bind(&elb.Service{})},
-	}
+	return out
 }
 
 func TestEveryOperationThatIsAnsweredHasARow(t *testing.T) {
 	seen := 0
 	for service, m := range models() {
-		if m.api.Service.Name != service {
-			t.Errorf("%s signs as %s", service, m.api.Service.Name)
-		}
 		for op := range m.handlers {
 			seen++
 			if _, ok := actions.Lookup(service, op); !ok {
@@ -114,7 +69,7 @@ func TestEveryRowFitsItsOperationsInput(t *testing.T) {
 			names = append(names, row.Operation)
 			op := m.api.Operation(row.Operation)
 			if op == nil && service == "s3" {
-				op = s3controlapi.Every().Operation(strings.Replace(row.Operation, "AccountPublic", "Public", 1)) // see ControlRow
+				op = s3controlapi.API().Operation(strings.Replace(row.Operation, "AccountPublic", "Public", 1)) // see ControlRow
 			}
 			if op == nil {
 				t.Errorf("%s has no operation %s", service, row.Operation)
