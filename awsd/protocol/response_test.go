@@ -22,7 +22,7 @@ func TestAFilledOutputOfEveryOperationReachesTheSDKsClient(t *testing.T) {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
 			api := r.api()
-			ops, err := api.Operations()
+			ops, err := protocol.ModelOperations(api)
 			must(t, err)
 			if len(ops) != r.operations {
 				t.Errorf("%d operations, want %d", len(ops), r.operations)

@@ -38,9 +38,11 @@ func TestEverySnapshotOfTheSDKDecodesAndSerialisesBack(t *testing.T) {
 			files, err := filepath.Glob(filepath.Join(moduleDir(t, r.name), "request_snapshot", "*.snap"))
 			must(t, err)
 			api, same := r.api(), 0
+			modeled, err := protocol.ModelOperations(api)
+			must(t, err)
 			for _, file := range files {
 				op := strings.TrimSuffix(filepath.Base(file), ".request.snap")
-				if cut[r.name] && api.Operation(op) == nil {
+				if cut[r.name] && !slices.Contains(modeled, api.Operation(op)) {
 					continue
 				}
 				want, err := os.ReadFile(file)

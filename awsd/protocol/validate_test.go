@@ -83,7 +83,7 @@ func TestWhatTheModelAllowsPasses(t *testing.T) {
 func TestEveryPatternOfEveryModelCompiles(t *testing.T) {
 	for _, r := range rigs {
 		api := r.api()
-		ops, err := api.Operations()
+		ops, err := protocol.ModelOperations(api)
 		must(t, err)
 		for _, op := range ops { // an empty request joins the operation's shapes
 			if _, err := api.Decode(op, request(t, "POST", "/b/k"), nil, newBody(nil)); err != nil && !errors.As(err, new(*protocol.Error)) {

@@ -58,7 +58,7 @@ type Guests struct {
 
 // Host is this node's right to act for its instances: their volumes are read and their packets pass only while it
 // holds. Other nodes start the instances of an absent node once its lease has certainly ended (fsm.HostLease,
-// ec2/lostnode.go). The node renews the lease whenever a strong read shows that it does not count as absent. So nobody
+// ec2/failover). The node renews the lease whenever a strong read shows that it does not count as absent. So nobody
 // has to reach a lost node.
 //
 // Single guests can outlast it (guest.go, vm/DESIGN.md).

@@ -83,8 +83,8 @@ func (e *evaluation) results() ([]types.MetricDataResult, error) {
 	return out, nil
 }
 
-func expressionError(id, format string, args ...any) *protocol.Error {
-	return bad("ValidationError", "Error in expression '%s': "+format, append([]any{id}, args...)...)
+func expressionError(id, detail string, args ...any) *protocol.Error {
+	return bad("ValidationError", "Error in expression '%s': "+detail, append([]any{id}, args...)...)
 }
 
 // query evaluates the query of an id.

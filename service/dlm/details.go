@@ -187,7 +187,7 @@ const (
 func checkVariables(tags []types.Tag) error {
 	for _, t := range tags {
 		if v := aws.ToString(t.Value); v != instanceVariable && v != timeVariable {
-			return invalid("The value %s in VariableTags is not valid: specify %s or %s.", v, instanceVariable, timeVariable)
+			return invalid("The value %s in VariableTags is not valid: specify $(instance-id) or $(timestamp).", v)
 		}
 	}
 	return nil

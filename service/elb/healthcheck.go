@@ -52,7 +52,7 @@ func checkAsked(x fsm.HealthCheck, in healthCheckAsked) (fsm.HealthCheck, error)
 	if in.port != nil && *in.port != trafficPort {
 		n, err := strconv.ParseUint(*in.port, 10, 16)
 		if err != nil || n == 0 {
-			return x, invalid("Health check port '%s' must be '%s' or a number between 1 and 65535", *in.port, trafficPort)
+			return x, invalid("Health check port '%s' must be 'traffic-port' or a number between 1 and 65535", *in.port)
 		}
 		x.Port = uint16(n)
 	} else if in.port != nil {

@@ -46,8 +46,8 @@ func (s *Service) checkPolicy(v *fsm.View, c *principal.Caller, x *fsm.CustomerK
 		return bad("LimitExceededException", "The policy has more than %d bytes.", maxPolicy)
 	}
 	x.Trusted, err = s.cfg.ReadPolicy(v, x.Policy)
-	if malformed := (*policy.MalformedError)(nil); errors.As(err, &malformed) {
-		return bad("MalformedPolicyDocumentException", "The policy cannot be parsed: %s", strings.TrimSpace(malformed.Message+" "+malformed.Detail))
+	if syntax := (*policy.MalformedError)(nil); errors.As(err, &syntax) {
+		return bad("MalformedPolicyDocumentException", "The policy cannot be parsed: %s", strings.TrimSpace(syntax.Message+" "+syntax.Detail))
 	}
 	if err != nil || bypass {
 		return err

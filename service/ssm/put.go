@@ -191,12 +191,12 @@ func checkDataType(v *fsm.View, c *principal.Caller, x fsm.ParameterVersion, val
 		return nil
 	case dataTypeAMI:
 		if image, ok := fsm.Images.Get(v, fsm.ImageID(value)); !ok || !image.LaunchableBy(account(c)) || x.Type != string(types.ParameterTypeString) {
-			return invalid("The value of a parameter of the data type %s must be the ID of an image that you can "+
-				"launch, and its type must be String.", dataTypeAMI)
+			return invalid("The value of a parameter of the data type aws:ec2:image must be the ID of an image that " +
+				"you can launch, and its type must be String.")
 		}
 		return nil
 	}
-	return invalid("The data type %s is not supported: specify %s or %s.", x.DataType, dataTypeText, dataTypeAMI)
+	return invalid("The data type %s is not supported: specify text or aws:ec2:image.", x.DataType)
 }
 
 // forgetOldest removes the oldest version when a parameter has as many as it can have. A version with a label stays, as in AWS.
