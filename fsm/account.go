@@ -193,7 +193,7 @@ func (c *DeleteAccount) Record(w *Writer) {
 		dropDefaultVPC(w, id)
 	}
 	for _, table := range accountTables {
-		table.plain().dropOf(w, c.ID)
+		table.dropOf(w, c.ID)
 	}
 	accounts.Delete(w, c.ID)
 }
@@ -246,7 +246,7 @@ func records[K, V any](scan iter.Seq2[K, V]) (out []V) {
 
 // accountTables are the tables whose keys begin with the account that a record belongs to. Their records are deleted
 // with the account.
-var accountTables = []interface{ plain() *plainTable }{
+var accountTables = []interface{ dropOf(*Writer, AccountID) }{
 	&quotas, &clientTokens, &auditEvents, &openCalls, &lastUses, &accountSettings,
 	&users.records, &users.names, &groups.records, &groups.names, &roles.records, &roles.names, &profiles.records, &profiles.names,
 	&policies.records, &policies.names, &policyVersions, &groupsOfUser, &usersOfGroup, &inlinePolicies, &attachments, &attachedTo, &boundaryOf,

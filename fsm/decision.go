@@ -48,28 +48,31 @@ type NewTags struct {
 
 var decisionKinds = []KindEntry{{590, Control, func() Command { return new(Decision) }}}
 
+// decidedTable is a Table that a Decision can write.
+type decidedTable interface {
+	AnyTable
+	resource() Resource
+	fits(record []byte) error
+	ownerIn(record []byte) AccountID
+	putDecided(w *Writer, key string, record []byte)
+	removeDecided(w *Writer, key string)
+}
+
 // decided maps their names to the tables that decisions can write: those of all resources, and of what belongs to them.
-var decided = func() map[string]*plainTable {
-	out := map[string]*plainTable{}
-	for _, t := range []*plainTable{
-		NotificationTargets.plain(),
-		ReplicationTargets.plain(),
-		DeclinedNetworks.plain(), AddressPools.plain(), BGPPeers.plain(), HostedZones.plain(), RecordSets.plain(), ZoneChanges.plain(), LaunchTemplateVersions.plain(),
-		ParameterVersions.plain(), ImageAliases.plain(), KeyRings.plain(), EBSSettingsOf.plain(), EC2SettingsOf.plain(), resourceTags.plain(), BucketConfigs.plain(), BucketAccesses.plain(), KeyAliases.plain(), JobReports.plain(),
-		AccessPoints.plain(), AccountBlocks.plain(), InventoryRuns.plain(), Placings.plain(),
-		ScrapeTokens.plain(),
-		AlarmEvents.plain(),
-		ScalingMembers.plain(), ScalingActivities.plain(), ScalingParts.plain(),
-		TargetHealths.plain(),
-		BackupPlans.plain(),
-		PushedKeys.plain(),
-		clusters.plain(), KeyRotations.plain(), Tokens.plain(), HostLeases.plain(), VariablesOf.plain(),
-		TPMs.plain(),
+var decided = func() map[string]decidedTable {
+	out := map[string]decidedTable{}
+	for _, t := range []decidedTable{
+		&NotificationTargets, &ReplicationTargets, &DeclinedNetworks, &AddressPools, &BGPPeers, &HostedZones,
+		&RecordSets, &ZoneChanges, &LaunchTemplateVersions, &ParameterVersions, &ImageAliases, &KeyRings,
+		&EBSSettingsOf, &EC2SettingsOf, &resourceTags, &BucketConfigs, &BucketAccesses, &KeyAliases, &JobReports,
+		&AccessPoints, &AccountBlocks, &InventoryRuns, &Placings, &ScrapeTokens, &AlarmEvents, &ScalingMembers,
+		&ScalingActivities, &ScalingParts, &TargetHealths, &BackupPlans, &PushedKeys, &clusters, &KeyRotations,
+		&Tokens, &HostLeases, &VariablesOf, &TPMs,
 	} {
-		out[t.table] = t
+		out[t.name()] = t
 	}
 	for _, t := range resources {
-		out[t.table] = t
+		out[t.name()] = t
 	}
 	return out
 }()
@@ -78,7 +81,7 @@ var decided = func() map[string]*plainTable {
 // node must not skip it.
 func (c *Decision) known() error {
 	for _, r := range c.Read {
-		if r.Index != "" && !slices.ContainsFunc(indexedTables, func(t *plainTable) bool { return slices.Contains(t.definitions(), indexBucket(r.Table, r.Index)) }) {
+		if r.Index != "" && !slices.Contains(indexBuckets, indexBucket(r.Table, r.Index)) {
 			return fmt.Errorf("index %s of table %s: %w", r.Index, r.Table, ErrUnknownKind)
 		}
 	}
@@ -116,7 +119,7 @@ func (c *Decision) Check(v *View) error {
 	more := map[use]int64{}
 	for _, x := range c.Write {
 		t := decided[x.Table]
-		if x.Record == nil || v.has(t.table, x.Key) {
+		if x.Record == nil || v.stored(x.Table, x.Key) != nil {
 			continue
 		}
 		u := use{t.ownerIn(x.Record), t.resource().Quota}
@@ -244,56 +247,50 @@ func (t *Table[K, V]) ReadBy(d *Draft, index IndexName, value string) iter.Seq2[
 }
 
 // Save writes a record. The decision is refused if the record changes before it is applied.
-func (t *Table[K, V]) Save(d *Draft, k K, x V) { d.save(t.Name, string(k), &x) }
+func (t *Table[K, V]) Save(d *Draft, k K, x V) {
+	d.read(t.Name, "", string(k))
+	raw, err := encoder.Marshal(&x)
+	if err != nil {
+		panic(fmt.Errorf("encode a record of table %s: %w", t.Name, err)) // the types of records all encode
+	}
+	d.cmd.Write = append(d.cmd.Write, Writing{Table: t.Name, Key: string(k), Record: raw})
+}
 
 // Remove removes a record and its tags.
-func (t *Table[K, V]) Remove(d *Draft, k K) { d.remove(t.Name, string(k)) }
-
-//go:noinline
-func (d *Draft) save(table, key string, x any) {
-	d.read(table, "", key)
-	raw, err := encoder.Marshal(x)
-	if err != nil {
-		panic(fmt.Errorf("encode a record of table %s: %w", table, err)) // the types of records all encode
-	}
-	d.cmd.Write = append(d.cmd.Write, Writing{Table: table, Key: key, Record: raw})
+func (t *Table[K, V]) Remove(d *Draft, k K) {
+	d.read(t.Name, "", string(k))
+	d.cmd.Write = append(d.cmd.Write, Writing{Table: t.Name, Key: string(k)})
 }
 
-//go:noinline
-func (d *Draft) remove(table, key string) {
-	d.read(table, "", key)
-	d.cmd.Write = append(d.cmd.Write, Writing{Table: table, Key: key})
-}
+func (t *Table[K, V]) fits(record []byte) error { return decoder.Unmarshal(record, new(V)) }
 
-func (t *plainTable) fits(record []byte) error { return decoder.Unmarshal(record, t.blank()) }
-
-func (t *plainTable) record(raw []byte) any {
-	x := t.blank()
+func (t *Table[K, V]) record(raw []byte) *V {
+	x := new(V)
 	if err := decoder.Unmarshal(raw, x); err != nil {
-		panic(corruptState{fmt.Errorf("decided record of table %s: %w", t.table, err)}) // known has accepted it
+		panic(corruptState{fmt.Errorf("decided record of table %s: %w", t.Name, err)}) // known has accepted it
 	}
 	return x
 }
 
 // ownerIn returns the account that a decided record belongs to, or "".
-func (t *plainTable) ownerIn(record []byte) AccountID {
-	if t.accountOf == nil {
+func (t *Table[K, V]) ownerIn(record []byte) AccountID {
+	if t.Owner == nil {
 		return ""
 	}
-	return t.accountOf(t.record(record))
+	return t.Owner(t.record(record))
 }
 
-func (t *plainTable) putDecided(w *Writer, key string, record []byte) {
-	t.put(w, key, t.record(record))
+func (t *Table[K, V]) putDecided(w *Writer, key string, record []byte) {
+	t.Put(w, K(key), *t.record(record))
 }
 
-func (t *plainTable) removeDecided(w *Writer, key string) {
-	x := t.blank()
-	if !w.get(t.table, key, x) {
+func (t *Table[K, V]) removeDecided(w *Writer, key string) {
+	x, ok := t.Get(&w.View, K(key))
+	if !ok {
 		return
 	}
-	t.delete(w, key)
-	if t.is.Type != "" {
-		resourceTags.Delete(w, t.is.tagged(t.idOf(key, x)))
+	t.Delete(w, K(key))
+	if t.Is.Type != "" {
+		resourceTags.Delete(w, t.Is.tagged(t.idOf(K(key), &x)))
 	}
 }

@@ -73,14 +73,22 @@ func under[T ~string](ids ...T) []string {
 	return out
 }
 
-// deriveIndexes adds the indexes that follow from Owner and ID.
-func (t *plainTable) deriveIndexes() {
-	if t.accountOf != nil {
-		t.addIndex(ByAccount, func(x any) []string { return under(t.accountOf(x)) })
+// indexedTable is a Table with indexes.
+type indexedTable interface {
+	definitions() []string
+	reindexAll(w *Writer)
+}
+
+// indexes returns the declared indexes and those that Owner and ID imply.
+func (t *Table[K, V]) indexes() []TableIndex[V] {
+	all := slices.Clip(t.Indexes)
+	if t.Owner != nil {
+		all = append(all, TableIndex[V]{ByAccount, func(x *V) []string { return under(t.Owner(x)) }})
 	}
-	if t.id != nil {
-		t.addIndex(ByID, func(x any) []string { return []string{t.id(x)} })
+	if t.ID != nil {
+		all = append(all, TableIndex[V]{ByID, func(x *V) []string { return under(t.ID(x)) }})
 	}
+	return all
 }
 
 // indexPrefix begins the name of each index's bucket. No table's name begins with it.
@@ -95,44 +103,31 @@ func indexBucket(table string, index IndexName) string {
 // By iterates over the records that an index finds by value, in the byte order of their keys. The table must not be
 // written inside the loop.
 func (t *Table[K, V]) By(v *View, index IndexName, value string) iter.Seq2[K, V] {
-	return decoded[K, V](t.Name, t.plain().by(v, index, value))
-}
-
-// KeysBy iterates over the keys of the records that an index finds by value. It does not read the records.
-func (t *Table[K, V]) KeysBy(v *View, index IndexName, value string) iter.Seq[K] {
-	keys := t.plain().keysBy(v, index, value)
-	return func(yield func(K) bool) { keys(func(k string) bool { return yield(K(k)) }) }
-}
-
-//go:noinline
-func (t *plainTable) keysBy(v *View, index IndexName, value string) iter.Seq[string] {
-	if !t.hasIndex(index) {
-		panic(fmt.Sprintf("fsm: table %s has no index by %s", t.table, index))
-	}
-	return v.listed(indexBucket(t.table, index), value)
-}
-
-func (t *plainTable) hasIndex(name IndexName) bool {
-	return slices.ContainsFunc(t.indexes, func(ix plainIndex) bool { return ix.name == name })
-}
-
-func (t *plainTable) by(v *View, index IndexName, value string) iter.Seq2[[]byte, []byte] {
-	keys := t.keysBy(v, index, value)
-	return func(yield func([]byte, []byte) bool) {
-		bucket := v.table(t.table)
+	keys := t.KeysBy(v, index, value)
+	return t.decoded(func(yield func([]byte, []byte) bool) {
 		for key := range keys {
-			var raw []byte
-			if bucket != nil {
-				raw = v.lookup(bucket, t.table, []byte(key))
-			}
+			raw := v.stored(t.Name, string(key))
 			if raw == nil {
-				panic(corruptState{fmt.Errorf("index %s of table %s has %q, the table has not", index, t.table, key)})
+				panic(corruptState{fmt.Errorf("index %s of table %s lists the missing record %q", index, t.Name, key)})
 			}
 			if !yield([]byte(key), raw) {
 				return
 			}
 		}
+	})
+}
+
+// KeysBy iterates over the keys of the records that an index finds by value. It does not read the records.
+func (t *Table[K, V]) KeysBy(v *View, index IndexName, value string) iter.Seq[K] {
+	if !t.hasIndex(index) {
+		panic(fmt.Sprintf("fsm: table %s has no index by %s", t.Name, index))
 	}
+	keys := v.listed(indexBucket(t.Name, index), value)
+	return func(yield func(K) bool) { keys(func(k string) bool { return yield(K(k)) }) }
+}
+
+func (t *Table[K, V]) hasIndex(name IndexName) bool {
+	return slices.ContainsFunc(t.indexes(), func(ix TableIndex[V]) bool { return ix.Name == name })
 }
 
 // listed iterates over the keys that an index's bucket has for a value.
@@ -155,12 +150,8 @@ func (v *View) listed(index, value string) iter.Seq[string] {
 }
 
 // Values iterates over the values in an index, each once, in byte order.
-func (t *Table[K, V]) Values(v *View, index IndexName) iter.Seq[string] {
-	return v.values(indexBucket(t.Name, index))
-}
-
-//go:noinline
-func (v *View) values(index string) iter.Seq[string] {
+func (t *Table[K, V]) Values(v *View, name IndexName) iter.Seq[string] {
+	index := indexBucket(t.Name, name)
 	return func(yield func(string) bool) {
 		bucket := v.table(index)
 		if bucket == nil {
@@ -178,23 +169,23 @@ func (v *View) values(index string) iter.Seq[string] {
 }
 
 // reindex updates the table's indexes after a change of a record.
-func (t *plainTable) reindex(w *Writer, key string, old, now any) {
-	for _, ix := range t.indexes {
+func (t *Table[K, V]) reindex(w *Writer, key K, old, now *V) {
+	for _, ix := range t.indexes() {
 		var before, after []string
 		if old != nil {
-			before = ix.of(old)
+			before = ix.Of(old)
 		}
 		if now != nil {
-			after = ix.of(now)
+			after = ix.Of(now)
 		}
 		for _, value := range before {
 			if value != "" && !slices.Contains(after, value) {
-				w.unlist(ix.bucket, indexKey(value, key))
+				w.unlist(indexBucket(t.Name, ix.Name), indexKey(value, string(key)))
 			}
 		}
 		for _, value := range after {
 			if value != "" && !slices.Contains(before, value) {
-				w.list(ix.bucket, indexKey(value, key))
+				w.list(indexBucket(t.Name, ix.Name), indexKey(value, string(key)))
 			}
 		}
 	}
@@ -226,18 +217,16 @@ func (w *Writer) unlist(index string, key []byte) {
 }
 
 // definitions returns the names of the buckets of the table's indexes.
-func (t *plainTable) definitions() (out []string) {
-	for _, ix := range t.indexes {
-		out = append(out, ix.bucket)
+func (t *Table[K, V]) definitions() (out []string) {
+	for _, ix := range t.indexes() {
+		out = append(out, indexBucket(t.Name, ix.Name))
 	}
 	return out
 }
 
-func (t *plainTable) reindexAll(w *Writer) {
-	for k, raw := range w.scan(t.table, nil, nil) {
-		x := t.blank()
-		decode(t.table, raw, k, x)
-		t.reindex(w, string(k), nil, x)
+func (t *Table[K, V]) reindexAll(w *Writer) {
+	for k, x := range t.Scan(&w.View, "") {
+		t.reindex(w, k, nil, &x)
 	}
 }
 
@@ -251,15 +240,17 @@ var keyIndexes = []byte("indexes")
 
 const indexesSize = 4 + 8 + 4 + 8 + 8
 
-// allIndexes is the CRC32C of the names of this version's indexes.
-var allIndexes = func() uint32 {
-	var names []string
+// indexBuckets are the sorted bucket names of this version's indexes.
+var indexBuckets = func() (names []string) {
 	for _, t := range indexedTables {
 		names = append(names, t.definitions()...)
 	}
 	slices.Sort(names)
-	return crc32.Checksum([]byte(strings.Join(names, "\n")), castagnoli)
+	return names
 }()
+
+// allIndexes identifies that set of indexes in the state file.
+var allIndexes = crc32.Checksum([]byte(strings.Join(indexBuckets, "\n")), castagnoli)
 
 func (h *header) encodeIndexes() []byte {
 	out := make([]byte, 4, indexesSize)

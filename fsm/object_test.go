@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"reflect"
 	"testing"
 )
@@ -30,42 +29,6 @@ func TestAListingReadsTheHeadOfAnObjectWithEveryField(t *testing.T) {
 	if !reflect.DeepEqual(line.ObjectHead, full.ObjectHead) {
 		t.Errorf("read %+v, want %+v", line.ObjectHead, full.ObjectHead)
 	}
-	if !decodesAlike(t, raw) {
-		t.Error("the record is not taken for a usual one")
-	}
-	for i, was := range raw {
-		decodesAlike(t, raw[:i])
-		for b := range 256 {
-			raw[i] = byte(b)
-			decodesAlike(t, raw)
-		}
-		raw[i] = was
-	}
-}
-
-// decodesAlike fails if the quick way gives a record another meaning than the decoder does. It reports whether that way takes it.
-func decodesAlike(t *testing.T, record []byte) bool {
-	t.Helper()
-	var got, want ObjectLine
-	borrowed := bytes.Clone(record)
-	usual := got.decodeUsual(borrowed)
-	clear(borrowed)
-	if usual {
-		if err := decoder.Unmarshal(record, &want); err != nil {
-			t.Fatalf("%x is taken, and the decoder says: %v", record, err)
-		}
-	}
-	if !reflect.DeepEqual(got, want) {
-		t.Fatalf("%x is read as %+v, want %+v", record, got, want)
-	}
-	return usual
-}
-
-func FuzzObjectLine(f *testing.F) {
-	for _, o := range []Object{{}, goldenObject, {ObjectHead: ObjectHead{MD5: []byte{}, Modified: -1}}} {
-		f.Add(must(encoder.Marshal(o)))
-	}
-	f.Fuzz(func(t *testing.T, record []byte) { decodesAlike(t, record) })
 }
 
 func TestUploadsOfOneKeySortBetweenKeys(t *testing.T) {

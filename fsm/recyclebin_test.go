@@ -56,7 +56,7 @@ func fullBin(t *testing.T) *Machine {
 			}
 			cmd.Record(w)
 		}
-		RetentionRules.plain().erase(w, recycler)
+		RetentionRules.erase(w, recycler)
 	})
 	return m
 }

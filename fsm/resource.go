@@ -26,44 +26,39 @@ type Resource struct {
 	Needs []string
 }
 
-func (t *plainTable) resource() Resource { return t.is }
-
-// owner returns the account that has the resource with that id, or "".
-func (t *plainTable) owner(v *View, id string) AccountID {
-	if t.id != nil {
-		for k, raw := range t.by(v, ByID, id) {
-			x := t.blank()
-			decode(t.table, raw, k, x)
-			return t.accountOf(x)
-		}
-		return ""
-	}
-	x := t.blank()
-	if !v.get(t.table, id, x) {
-		return ""
-	}
-	return t.accountOf(x)
+// resourceTable is a Table that declares a Resource.
+type resourceTable interface {
+	decidedTable
+	owner(v *View, id string) AccountID
+	sharedWith(v *View, account AccountID, id string) bool
+	ofAccount(v *View, account AccountID) iter.Seq[string]
+	given(v *View, account AccountID) int64
+	erase(w *Writer, account AccountID)
+	removeOf(d *Draft, account AccountID, most int) int
+	vpcOf(v *View, id string) VPCID
+	complete(d *Draft, vpc *VPC, newID func(prefix string) (string, error)) error
+	clear(d *Draft, vpc VPCID) string
 }
 
-// each iterates over the records that an index finds by value.
-func (t *plainTable) each(v *View, index IndexName, value string) iter.Seq2[string, any] {
-	all := t.by(v, index, value)
-	return func(yield func(string, any) bool) {
-		for k, raw := range all {
-			x := t.blank()
-			decode(t.table, raw, k, x)
-			if !yield(string(k), x) {
-				return
-			}
+func (t *Table[K, V]) resource() Resource { return t.Is }
+
+// owner returns the account that has the resource with that id, or "".
+func (t *Table[K, V]) owner(v *View, id string) AccountID {
+	if t.ID != nil {
+		for _, x := range t.By(v, ByID, id) {
+			return t.Owner(&x)
 		}
+	} else if x, ok := t.Get(v, K(id)); ok {
+		return t.Owner(&x)
 	}
+	return ""
 }
 
 // ofAccount iterates over the ids of an account's resources.
-func (t *plainTable) ofAccount(v *View, account AccountID) iter.Seq[string] {
+func (t *Table[K, V]) ofAccount(v *View, account AccountID) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for k, x := range t.each(v, ByAccount, string(account)) {
-			if !yield(t.idOf(k, x)) {
+		for k, x := range t.By(v, ByAccount, string(account)) {
+			if !yield(t.idOf(k, &x)) {
 				return
 			}
 		}
@@ -71,12 +66,12 @@ func (t *plainTable) ofAccount(v *View, account AccountID) iter.Seq[string] {
 }
 
 // given counts the resources that Hive created for an account by itself.
-func (t *plainTable) given(v *View, account AccountID) (n int64) {
-	if t.isGiven == nil {
+func (t *Table[K, V]) given(v *View, account AccountID) (n int64) {
+	if t.Given == nil {
 		return 0
 	}
-	for _, x := range t.each(v, ByAccount, string(account)) {
-		if t.isGiven(x) {
+	for _, x := range t.By(v, ByAccount, string(account)) {
+		if t.Given(&x) {
 			n++
 		}
 	}
@@ -84,23 +79,23 @@ func (t *plainTable) given(v *View, account AccountID) (n int64) {
 }
 
 // erase removes the resources of an account, with their tags.
-func (t *plainTable) erase(w *Writer, account AccountID) {
-	gone := map[string]string{}
-	for k, x := range t.each(&w.View, ByAccount, string(account)) {
-		gone[k] = t.idOf(k, x)
+func (t *Table[K, V]) erase(w *Writer, account AccountID) {
+	gone := map[K]string{}
+	for k, x := range t.By(&w.View, ByAccount, string(account)) {
+		gone[k] = t.idOf(k, &x)
 	}
 	for _, k := range slices.Sorted(maps.Keys(gone)) {
-		t.delete(w, k)
-		resourceTags.Delete(w, t.is.tagged(gone[k]))
+		t.Delete(w, k)
+		resourceTags.Delete(w, t.Is.tagged(gone[k]))
 	}
 }
 
 // idOf returns the id of the resource under a key.
-func (t *plainTable) idOf(key string, x any) string {
-	if t.id != nil {
-		return t.id(x)
+func (t *Table[K, V]) idOf(key K, x *V) string {
+	if t.ID != nil {
+		return t.ID(x)
 	}
-	return key
+	return string(key)
 }
 
 // tagged returns the key of a resource in the table of tags.
@@ -123,8 +118,8 @@ func (r Resource) arn(account AccountID, id string) string {
 }
 
 // follow counts the resources of an account and publishes their changes.
-func (t *plainTable) follow(w *Writer, key string, old, now any) {
-	if t.accountOf == nil {
+func (t *Table[K, V]) follow(w *Writer, key K, old, now *V) {
+	if t.Owner == nil {
 		return
 	}
 	x, more, change := now, int64(0), "changed"
@@ -134,19 +129,19 @@ func (t *plainTable) follow(w *Writer, key string, old, now any) {
 	case now == nil:
 		x, more, change = old, -1, "deleted"
 	}
-	if t.guest != nil && old != nil {
+	if t.Guest != nil && old != nil {
 		t.dropGuestTags(w, t.idOf(key, x), now)
 	}
-	account := t.accountOf(x)
+	account := t.Owner(x)
 	if account == "" {
 		return
 	}
-	if t.is.Quota != "" {
-		w.count(account, t.is.Quota, more)
+	if t.Is.Quota != "" {
+		w.count(account, t.Is.Quota, more)
 	}
-	if t.is.Event != "" {
+	if t.Is.Event != "" {
 		id := t.idOf(key, x)
-		w.tellChange("aws."+t.is.Service, t.is.Event, account, t.is.arn(account, id), id, change)
+		w.tellChange("aws."+t.Is.Service, t.Is.Event, account, t.Is.arn(account, id), id, change)
 	}
 }
 
@@ -155,8 +150,8 @@ func Resources() []Resource {
 	var out []Resource
 	left := slices.Clone(resources)
 	for len(left) > 0 {
-		i := slices.IndexFunc(left, func(t *plainTable) bool {
-			return !slices.ContainsFunc(left, func(o *plainTable) bool { return slices.Contains(o.resource().Needs, t.resource().Type) })
+		i := slices.IndexFunc(left, func(t resourceTable) bool {
+			return !slices.ContainsFunc(left, func(o resourceTable) bool { return slices.Contains(o.resource().Needs, t.resource().Type) })
 		})
 		if i < 0 {
 			panic("fsm: kinds of resource need each other")
@@ -182,9 +177,9 @@ func TypeOf(id string) string {
 	return r.Type
 }
 
-func tableOf(id string) *plainTable {
+func tableOf(id string) resourceTable {
 	if strings.HasPrefix(id, bucketARN) {
-		return Buckets.plain()
+		return &Buckets
 	}
 	prefix, _, ok := strings.Cut(id, "-")
 	if !ok {
@@ -225,12 +220,12 @@ func RemoveOf(d *Draft, account AccountID, kind string, most int) int {
 	return 0
 }
 
-func (t *plainTable) removeOf(d *Draft, account AccountID, most int) (n int) {
-	for key := range t.keysBy(d.v, ByAccount, string(account)) {
+func (t *Table[K, V]) removeOf(d *Draft, account AccountID, most int) (n int) {
+	for key := range t.KeysBy(d.v, ByAccount, string(account)) {
 		if n == most {
 			break
 		}
-		d.remove(t.table, key)
+		t.Remove(d, key)
 		n++
 	}
 	return n

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"slices"
 )
 
@@ -33,9 +34,44 @@ type SealedValue struct {
 }
 
 // sealedTable is a table whose records have sealed values.
-type sealedTable struct {
-	*plainTable
-	in func(key string, record any) []SealedValue
+type sealedTable interface {
+	AnyTable
+	sealedFrom(v *View, start string) iter.Seq2[string, SealedValue]
+	reseal(w *Writer, x Resealed)
+}
+
+// sealedRecords implements sealedTable.
+type sealedRecords[K ~string, V any] struct {
+	*Table[K, V]
+	values func(K, *V) []SealedValue
+}
+
+func (t sealedRecords[K, V]) sealedFrom(v *View, start string) iter.Seq2[string, SealedValue] {
+	return func(yield func(string, SealedValue) bool) {
+		for key, record := range t.From(v, K(start)) {
+			for _, x := range t.values(key, &record) {
+				if len(*x.Value) > 0 && !yield(string(key), x) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (t sealedRecords[K, V]) reseal(w *Writer, x Resealed) {
+	record, ok := t.Get(&w.View, K(x.Key))
+	if !ok {
+		return
+	}
+	for _, have := range t.values(K(x.Key), &record) {
+		if bytes.Equal(*have.Value, x.Old) {
+			*have.Value = x.New
+			quiet := *t.Table
+			quiet.Watch, quiet.Is = nil, Resource{}
+			quiet.Put(w, K(x.Key), record)
+			return
+		}
+	}
 }
 
 func sealedIn[K ~string, V any](t *Table[K, V], values func(*V) []SealedValue) sealedTable {
@@ -44,7 +80,7 @@ func sealedIn[K ~string, V any](t *Table[K, V], values func(*V) []SealedValue) s
 
 // sealedBy is sealedIn for values that need the key of their record.
 func sealedBy[K ~string, V any](t *Table[K, V], values func(K, *V) []SealedValue) sealedTable {
-	return sealedTable{t.plain(), func(key string, x any) []SealedValue { return values(K(key), x.(*V)) }}
+	return sealedRecords[K, V]{t, values}
 }
 
 // sealedTables are all such tables. No index group has any: the keys of objects are sealed with those of their accounts.
@@ -158,14 +194,9 @@ func DataKeysFrom(v *View, class Class, from SealedPlace, visit func(at SealedPl
 
 func sealedFrom(v *View, tables []sealedTable, from SealedPlace, visit func(at SealedPlace, x SealedValue) bool) {
 	for i := from.Table; i < len(tables); i++ {
-		t := tables[i]
-		for key, raw := range v.scan(t.table, []byte(from.Key), nil) {
-			record := t.blank()
-			decode(t.table, raw, key, record)
-			for _, x := range t.in(string(key), record) {
-				if len(*x.Value) > 0 && !visit(SealedPlace{i, string(key)}, x) {
-					return
-				}
+		for key, x := range tables[i].sealedFrom(v, from.Key) {
+			if !visit(SealedPlace{i, key}, x) {
+				return
 			}
 		}
 		from.Key = ""
@@ -188,7 +219,7 @@ type Resealed struct {
 
 // Add adds a value to the command.
 func (c *Reseal) Add(at SealedPlace, old, now []byte) {
-	c.Values = append(c.Values, Resealed{sealedTables[at.Table].table, at.Key, old, now})
+	c.Values = append(c.Values, Resealed{sealedTables[at.Table].name(), at.Key, old, now})
 }
 
 // known refuses a table that this version does not know to have sealed values.
@@ -203,7 +234,7 @@ func (c *Reseal) known() error {
 
 // AddDataKey is Add for a data key that DataKeysFrom has found.
 func (c *Reseal) AddDataKey(class Class, at SealedPlace, old, now []byte) {
-	c.Values = append(c.Values, Resealed{dataKeyTables[class][at.Table].table, at.Key, old, now})
+	c.Values = append(c.Values, Resealed{dataKeyTables[class][at.Table].name(), at.Key, old, now})
 }
 
 // ResealObjects is Reseal for the index groups.
@@ -215,11 +246,11 @@ func (c *ResealObjects) Record(w *Writer)  { (*Reseal)(c).Record(w) }
 
 func sealedNamed(table string) (sealedTable, bool) {
 	for _, t := range slices.Concat(sealedTables, dataKeyTables[Control], dataKeyTables[Index]) {
-		if t.table == table {
+		if t.name() == table {
 			return t, true
 		}
 	}
-	return sealedTable{}, false
+	return nil, false
 }
 
 // Check accepts every command, because Record only replaces what is still there.
@@ -228,18 +259,6 @@ func (*Reseal) Check(*View) error { return nil }
 func (c *Reseal) Record(w *Writer) {
 	for _, x := range c.Values {
 		t, _ := sealedNamed(x.Table)
-		record := t.blank()
-		if !w.get(x.Table, x.Key, record) {
-			continue
-		}
-		for _, have := range t.in(x.Key, record) {
-			if bytes.Equal(*have.Value, x.Old) {
-				*have.Value = x.New
-				quiet := *t.plainTable
-				quiet.watch, quiet.is = nil, Resource{}
-				quiet.put(w, x.Key, record)
-				break
-			}
-		}
+		t.reseal(w, x)
 	}
 }

@@ -26,16 +26,12 @@ var sealedOtherwise = []string{
 func TestARotationOfTheSealKeyRenewsEverySealedField(t *testing.T) {
 	reached := map[string]bool{}
 	for _, table := range sealedTables {
-		record := table.blank()
-		fillByName(reflect.ValueOf(record).Elem(), "")
-		named := map[*[]byte]string{}
-		nameBytes(reflect.ValueOf(record).Elem(), "", named)
-		values := table.in("1", record)
-		if len(values) == 0 {
-			t.Errorf("table %s has no sealed values", table.table)
+		fields := table.(interface{ sealedFields() []string }).sealedFields()
+		if len(fields) == 0 {
+			t.Errorf("table %s has no sealed values", table.name())
 		}
-		for _, x := range values {
-			reached[named[x.Value]] = true
+		for _, name := range fields {
+			reached[name] = true
 		}
 	}
 	want := map[string]bool{}
@@ -142,4 +138,15 @@ func TestKeysAreNotRotatedBeforeAllNodesKnowHow(t *testing.T) {
 	if err := CheckLevel(1, must(EncodeCommand(wanted))); !errors.Is(err, ErrNewer) {
 		t.Errorf("nodes of the first release: %v", err)
 	}
+}
+
+// sealedFields names the fields that the table reports as sealed.
+func (t sealedRecords[K, V]) sealedFields() (fields []string) {
+	record, named := new(V), map[*[]byte]string{}
+	fillByName(reflect.ValueOf(record).Elem(), "")
+	nameBytes(reflect.ValueOf(record).Elem(), "", named)
+	for _, x := range t.values("1", record) {
+		fields = append(fields, named[x.Value])
+	}
+	return fields
 }

@@ -93,52 +93,138 @@ func (w *Writer) makeTable(name string) *bbolt.Bucket {
 // Get returns the record under k, and whether there is one.
 func (t *Table[K, V]) Get(v *View, k K) (V, bool) {
 	var val V
-	ok := v.get(t.Name, string(k), &val)
-	return val, ok
+	raw := v.stored(t.Name, string(k))
+	if raw != nil {
+		decode(t.Name, raw, []byte(k), &val)
+	}
+	return val, raw != nil
 }
 
 // Has reports whether there is a record under k, without reading it.
-func (t *Table[K, V]) Has(v *View, k K) bool { return v.has(t.Name, string(k)) }
+func (t *Table[K, V]) Has(v *View, k K) bool { return v.stored(t.Name, string(k)) != nil }
 
-// Put writes val under k. If the record embeds Meta, Put sets its Rev.
-func (t *Table[K, V]) Put(w *Writer, k K, val V) { t.plain().put(w, string(k), &val) }
+// Put writes val under key. If the record embeds Meta, Put sets its Rev.
+func (t *Table[K, V]) Put(w *Writer, key K, val V) {
+	if len(key) == 0 || len(key) > bbolt.MaxKeySize {
+		panic(unfitKey{Errorf(ErrInvalid, "key of %d bytes in table %s", len(key), t.Name)})
+	}
+	if r, ok := any(&val).(interface{ setRev(uint64) }); ok {
+		r.setRev(w.index)
+	}
+	raw, err := encoder.Marshal(&val)
+	if err != nil {
+		panic(corruptState{fmt.Errorf("encode %s/%q: %w", t.Name, key, err)})
+	}
+	k := []byte(key)
+	bucket, have := w.prepare(t.Name, k)
+	old := t.before(have, key)
+	w.header.remove(have)
+	raw = sealValue(t.Name, k, raw)
+	if err := edit(func() error { return bucket.Put(k, raw) }); err != nil {
+		panic(corruptState{fmt.Errorf("put %s/%q: %w", t.Name, key, err)})
+	}
+	w.header.add(raw)
+	w.written[t.Name] = true
+	t.note(w, key, old, &val)
+	t.changed(w, key, old, &val)
+}
 
-// Delete removes the record under k, if any.
-func (t *Table[K, V]) Delete(w *Writer, k K) { t.plain().delete(w, string(k)) }
+// Delete removes the record under key, if any.
+func (t *Table[K, V]) Delete(w *Writer, key K) {
+	bucket := w.table(t.Name)
+	if bucket == nil {
+		return
+	}
+	have := w.lookup(bucket, t.Name, []byte(key))
+	old := t.before(have, key)
+	w.header.remove(have)
+	if err := edit(func() error { return bucket.Delete([]byte(key)) }); err != nil {
+		panic(corruptState{fmt.Errorf("delete %s/%q: %w", t.Name, key, err)})
+	}
+	if have == nil {
+		return
+	}
+	t.note(w, key, old, nil)
+	if w.written[t.Name] = true; old != nil {
+		t.changed(w, key, old, nil)
+	}
+}
 
-// edge returns the first or the last key.
+// before decodes the record that a change replaces. It returns nil if there is none, or if nothing depends on it.
+func (t *Table[K, V]) before(raw []byte, key K) *V {
+	if raw == nil || t.Watch == nil && len(t.Indexes) == 0 && t.Owner == nil && t.ID == nil {
+		return nil
+	}
+	old := new(V)
+	decode(t.Name, raw, []byte(key), old)
+	return old
+}
+
+// changed updates indexes, quotas and events. old is nil for a new record, and now is nil for a removed one.
+func (t *Table[K, V]) changed(w *Writer, key K, old, now *V) {
+	t.reindex(w, key, old, now)
+	t.follow(w, key, old, now)
+	if t.Watch != nil {
+		t.Watch(w, key, old, now)
+	}
+}
+
+// dropOf removes the records whose key is the account, or begins with the account and a zero byte.
+func (t *Table[K, V]) dropOf(w *Writer, account AccountID) {
+	var gone []K
+	for k := range w.scan(t.Name, []byte(account), []byte(account)) {
+		if rest := k[len(account):]; len(rest) == 0 || rest[0] == 0 {
+			gone = append(gone, K(k))
+		}
+	}
+	for _, k := range gone {
+		t.Delete(w, k)
+	}
+}
+
+// edge returns the first or the last key of a table, and whether it has one.
 func (t *Table[K, V]) edge(v *View, last bool) (K, bool) {
-	k, ok := v.edge(t.Name, last)
-	return K(k), ok
+	bucket := v.table(t.Name)
+	if bucket == nil {
+		return "", false
+	}
+	c := pages{bucket.Cursor(), v, t.Name}
+	move := c.First
+	if last {
+		move = c.last
+	}
+	k, raw := step(move)
+	c.whole(k, raw)
+	return K(k), k != nil
 }
 
 // Back iterates over the records whose key begins with prefix and is below before, from the last to the first. If
 // before is empty, it begins with the last record.
 func (t *Table[K, V]) Back(v *View, prefix, before K) iter.Seq2[K, V] {
-	return decoded[K, V](t.Name, v.back(t.Name, []byte(prefix), []byte(before)))
+	return t.decoded(v.back(t.Name, []byte(prefix), []byte(before)))
 }
 
 // Scan iterates over the records whose key begins with prefix, in the byte order of keys. The table must not be written
 // inside the loop.
 func (t *Table[K, V]) Scan(v *View, prefix K) iter.Seq2[K, V] {
-	return decoded[K, V](t.Name, v.scan(t.Name, []byte(prefix), []byte(prefix)))
+	return t.decoded(v.scan(t.Name, []byte(prefix), []byte(prefix)))
 }
 
 // From iterates over the records from start on, in the byte order of keys.
 func (t *Table[K, V]) From(v *View, start K) iter.Seq2[K, V] {
-	return decoded[K, V](t.Name, v.scan(t.Name, []byte(start), nil))
+	return t.decoded(v.scan(t.Name, []byte(start), nil))
 }
 
-// decoded gives records their type.
-//
-//go:noinline
-func decoded[K ~string, V any](table string, all iter.Seq2[[]byte, []byte]) iter.Seq2[K, V] {
+// decoded decodes a sequence of stored records.
+func (t *Table[K, V]) decoded(all iter.Seq2[[]byte, []byte]) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
-		val := new(V) // one for all records: it is on the heap, and yield gets a copy
-		all(func(k, raw []byte) bool {
-			*val = *new(V)
-			decode(table, raw, k, val)
-			return yield(K(k), *val)
-		})
+		var val, zero V // val escapes to the heap, so all records share it
+		for k, raw := range all {
+			val = zero
+			decode(t.Name, raw, k, &val)
+			if !yield(K(k), val) {
+				return
+			}
+		}
 	}
 }

@@ -22,10 +22,12 @@ func vocabularyNow(t *testing.T) map[string]string {
 		out[fmt.Sprint(kind)] = fieldsOf(t, reflect.TypeOf(row.New()))
 	}
 	for name, table := range decided {
-		out["table "+name] = fieldsOf(t, table.of)
+		out["table "+name] = fieldsOf(t, table.(interface{ recordType() reflect.Type }).recordType())
 	}
 	return out
 }
+
+func (*Table[K, V]) recordType() reflect.Type { return reflect.TypeFor[V]() }
 
 // fieldsOf returns the numbers of a type's fields, and of their fields, in the form of the vocabulary files.
 func fieldsOf(t *testing.T, typ reflect.Type) string {

@@ -337,16 +337,16 @@ func VPCOf(v *View, id string) VPCID {
 	return t.vpcOf(v, id)
 }
 
-func (t *plainTable) vpcOf(v *View, id string) VPCID {
-	i := slices.IndexFunc(t.indexes, func(ix plainIndex) bool { return ix.name == ByVPC })
+func (t *Table[K, V]) vpcOf(v *View, id string) VPCID {
+	i := slices.IndexFunc(t.Indexes, func(ix TableIndex[V]) bool { return ix.Name == ByVPC })
 	if i < 0 {
 		return ""
 	}
-	x := t.blank()
-	if !v.get(t.table, id, x) {
+	x, ok := t.Get(v, K(id))
+	if !ok {
 		return ""
 	}
-	for _, id := range t.indexes[i].of(x) {
+	for _, id := range t.Indexes[i].Of(&x) {
 		return VPCID(id)
 	}
 	return ""
@@ -362,19 +362,19 @@ func CompleteVPC(d *Draft, vpc *VPC, newID func(prefix string) (string, error)) 
 	return nil
 }
 
-func (t *plainTable) complete(d *Draft, vpc *VPC, newID func(prefix string) (string, error)) error {
-	if t.inEveryVPC == nil {
+func (t *Table[K, V]) complete(d *Draft, vpc *VPC, newID func(prefix string) (string, error)) error {
+	if t.InEveryVPC == nil {
 		return nil
 	}
-	d.read(t.table, ByVPC, string(vpc.ID))
-	for _, x := range t.each(d.v, ByVPC, string(vpc.ID)) {
-		if t.isGiven(x) {
+	d.read(t.Name, ByVPC, string(vpc.ID))
+	for _, x := range t.By(d.v, ByVPC, string(vpc.ID)) {
+		if t.Given(&x) {
 			return nil
 		}
 	}
-	id, err := newID(t.is.Prefix)
+	id, err := newID(t.Is.Prefix)
 	if err == nil {
-		d.save(t.table, id, t.inEveryVPC(vpc, id))
+		t.Save(d, K(id), t.InEveryVPC(vpc, id))
 	}
 	return err
 }
@@ -432,16 +432,16 @@ func ClearVPC(d *Draft, vpc VPCID) string {
 	return ""
 }
 
-func (t *plainTable) clear(d *Draft, vpc VPCID) string {
+func (t *Table[K, V]) clear(d *Draft, vpc VPCID) string {
 	if !t.hasIndex(ByVPC) {
 		return ""
 	}
-	d.read(t.table, ByVPC, string(vpc))
-	for key, x := range t.each(d.v, ByVPC, string(vpc)) {
-		if t.inEveryVPC == nil || !t.isGiven(x) {
-			return t.idOf(key, x)
+	d.read(t.Name, ByVPC, string(vpc))
+	for key, x := range t.By(d.v, ByVPC, string(vpc)) {
+		if t.InEveryVPC == nil || !t.Given(&x) {
+			return t.idOf(key, &x)
 		}
-		d.remove(t.table, key)
+		t.Remove(d, key)
 	}
 	return ""
 }
