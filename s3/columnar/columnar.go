@@ -1,5 +1,5 @@
 // Package columnar writes tables as files of Apache Parquet and Apache ORC: flat ones, with the few types that inventories have.
-// It reads no files, and it has no options. parquet.go and orc.go draw the formats.
+// It reads no files, and it has no options. parquet-go encodes Parquet; orc.go describes and encodes ORC.
 //
 // Both formats keep the values of a column together. So a Writer collects rows, and writes them as one group when they take
 // groupSize. No more than that and the file itself is in memory.
@@ -75,17 +75,6 @@ func (c *column) add(value any) error {
 	return nil
 }
 
-// strings yields the values of a String.
-func (c *column) strings(yield func([]byte) bool) {
-	rest := c.text
-	for _, n := range c.numbers {
-		if !yield(rest[:n]) {
-			return
-		}
-		rest = rest[n:]
-	}
-}
-
 func (c *column) reset() { c.present, c.numbers, c.text = c.present[:0], c.numbers[:0], c.text[:0] }
 
 // format writes groups of rows and the end of a file. A new one is needed for each file.
@@ -103,12 +92,11 @@ type Writer struct {
 	file    bytes.Buffer
 }
 
-func newWriter(columns []Column, f format, magic string) *Writer {
+func newWriter(columns []Column, f format) *Writer {
 	w := &Writer{format: f}
 	for _, c := range columns {
 		w.columns = append(w.columns, &column{Column: c})
 	}
-	w.file.WriteString(magic)
 	return w
 }
 

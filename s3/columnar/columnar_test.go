@@ -9,9 +9,6 @@ import (
 	"time"
 )
 
-// The tests read the files with readers of their own, which know the formats and not the writers. They support no more than the
-// encodings that inventories have, and check what a reader can.
-
 var someColumns = []Column{
 	{"key", String, true}, {"size", Int64, false}, {"latest", Bool, false}, {"modified", Time, false}, {"tag", String, false}, {"bucket", String, true},
 }

@@ -50,7 +50,9 @@ type orc struct {
 
 // NewORC returns a writer of an ORC file.
 func NewORC(columns []Column) *Writer {
-	return newWriter(columns, &orc{values: make([]int, len(columns))}, orcMagic)
+	w := newWriter(columns, &orc{values: make([]int, len(columns))})
+	w.file.WriteString(orcMagic)
+	return w
 }
 
 func (o *orc) group(file *bytes.Buffer, columns []*column, rows int) error {

@@ -1,28 +1,19 @@
 package columnar
 
-import "encoding/binary"
+import "google.golang.org/protobuf/encoding/protowire"
 
-// protobuf writes a message of Protocol Buffers. Each field begins with a varint: its number * 8 and its type, which is 0 for a varint
-// and 2 for bytes with their length in front. Its methods are not inlined, see thrift.
+// protobuf builds one message of ORC's metadata.
 type protobuf struct{ b []byte }
 
-//go:noinline
-func (p *protobuf) varint(n int) { p.b = binary.AppendUvarint(p.b, uint64(n)) } //nolint:gosec // never negative here
-
-//go:noinline
-func (p *protobuf) number(id, n int) *protobuf {
-	p.varint(id << 3)
-	p.varint(n)
+func (p *protobuf) number(id protowire.Number, n int) *protobuf {
+	p.b = protowire.AppendVarint(protowire.AppendTag(p.b, id, protowire.VarintType), uint64(n))
 	return p
 }
 
-//go:noinline
-func (p *protobuf) bytes(id int, b []byte) *protobuf {
-	p.varint(id<<3 | 2)
-	p.varint(len(b))
-	p.b = append(p.b, b...)
+func (p *protobuf) bytes(id protowire.Number, b []byte) *protobuf {
+	p.b = protowire.AppendBytes(protowire.AppendTag(p.b, id, protowire.BytesType), b)
 	return p
 }
 
-func (p *protobuf) text(id int, s string) *protobuf       { return p.bytes(id, []byte(s)) }
-func (p *protobuf) message(id int, m *protobuf) *protobuf { return p.bytes(id, m.b) }
+func (p *protobuf) text(id protowire.Number, s string) *protobuf       { return p.bytes(id, []byte(s)) }
+func (p *protobuf) message(id protowire.Number, m *protobuf) *protobuf { return p.bytes(id, m.b) }
