@@ -1,10 +1,10 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
-	"sort"
 
 	"hive/awsd/protocol"
 	"hive/fsm"
@@ -68,25 +68,9 @@ func List[T any](ctx context.Context, s *Steps, in any, l Listing[T]) ([]T, *str
 	return rows, next, nil
 }
 
-// SortByKey sorts rows by their keys. It does without generic sorting, which would add up to 20 kB to the program for each type of row.
+// SortByKey sorts rows by their keys.
 func SortByKey[T any](rows []T, key func(T) string) {
-	keys := make([]string, len(rows))
-	for i := range rows {
-		keys[i] = key(rows[i])
-	}
-	sort.Sort(keyed{keys, reflect.Swapper(rows)})
-}
-
-type keyed struct {
-	keys     []string
-	swapRows func(i, j int)
-}
-
-func (k keyed) Len() int           { return len(k.keys) }
-func (k keyed) Less(i, j int) bool { return k.keys[i] < k.keys[j] }
-func (k keyed) Swap(i, j int) {
-	k.keys[i], k.keys[j] = k.keys[j], k.keys[i]
-	k.swapRows(i, j)
+	slices.SortFunc(rows, func(a, b T) int { return cmp.Compare(key(a), key(b)) })
 }
 
 // chosen are the rows whose key is among ids, or all.

@@ -2,13 +2,12 @@ package protocol
 
 import (
 	"encoding/base64"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -73,101 +72,73 @@ func jsonLike(value any) (any, error) {
 	return nil, errors.New("it contains a value of an unsupported type")
 }
 
-// Major types of CBOR. https://www.rfc-editor.org/rfc/rfc8949#section-3.1
-const (
-	cborUint  = 0 << 5
-	cborInt   = 1 << 5
-	cborBytes = 2 << 5
-	cborStr   = 3 << 5
-	cborList  = 4 << 5
-	cborMap   = 5 << 5
-
-	cborTime   = 0xc1 // the tag of seconds since 1970
-	cborFalse  = 0xf4
-	cborTrue   = 0xf5
-	cborDouble = 0xfb
-)
-
-func cborHead(b []byte, major byte, n uint64) []byte {
-	switch {
-	case n < 24:
-		return append(b, major|byte(n))
-	case n <= math.MaxUint8:
-		return append(b, major|24, byte(n))
-	case n <= math.MaxUint16:
-		return binary.BigEndian.AppendUint16(append(b, major|25), uint16(n))
-	case n <= math.MaxUint32:
-		return binary.BigEndian.AppendUint32(append(b, major|26), uint32(n))
+// cborWriter sorts keys, so that equal responses have equal bytes, and writes every float with 64 bits.
+var cborWriter = func() cbor.EncMode {
+	mode, err := cbor.EncOptions{
+		Sort: cbor.SortBytewiseLexical, NaNConvert: cbor.NaNConvertNone, InfConvert: cbor.InfConvertNone,
+		NilContainers: cbor.NilContainerAsEmpty,
+	}.EncMode()
+	if err != nil {
+		panic(err) // the options are constants
 	}
-	return binary.BigEndian.AppendUint64(append(b, major|27), n)
-}
+	return mode
+}()
 
-func cborText(b []byte, s string) []byte {
-	s = strings.ToValidUTF8(s, "\uFFFD")
-	return append(cborHead(b, cborStr, uint64(len(s))), s...)
-}
-
-func cborFloat(b []byte, f float64) []byte {
-	return binary.BigEndian.AppendUint64(append(b, cborDouble), math.Float64bits(f))
-}
-
-// appendCBOR writes v of c's type as appendJSON does.
-func appendCBOR(b []byte, c *codec, v reflect.Value) []byte {
-	if v.Kind() == reflect.Pointer {
-		v = v.Elem()
+func sendCBOR(w http.ResponseWriter, status int, value any) error {
+	body, err := cborWriter.Marshal(value)
+	if err != nil {
+		return err
 	}
-	switch c.kind {
-	case kindStruct:
-		return cborObject(b, c, v)
+	return send(w, status, cborDocument, body)
+}
+
+// cborEpochTime is the tag for seconds since 1970 (RFC 8949, section 3.4.2).
+const cborEpochTime = 1
+
+func cborText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+
+// cborValue converts v of c's type to a value for cborWriter, with the members that appendJSON writes.
+func cborValue(c *codec, v reflect.Value) any {
+	switch v = reflect.Indirect(v); c.kind {
+	case kindStruct, kindMap, kindUnion:
+		return cborMap(c, v)
 	case kindList:
-		b = cborHead(b, cborList, uint64(v.Len()))
-		for i := range v.Len() {
-			b = appendCBOR(b, c.elem, v.Index(i))
+		list := make([]any, v.Len())
+		for i := range list {
+			list[i] = cborValue(c.elem, v.Index(i))
 		}
-		return b
+		return list
+	case kindBool:
+		return v.Bool()
+	case kindInt:
+		return v.Int()
+	case kindFloat:
+		return v.Float()
+	case kindTime:
+		return cbor.Tag{Number: cborEpochTime, Content: float64(timeOf(v).UnixMilli()) / 1e3}
+	case kindBlob:
+		return v.Bytes()
+	}
+	return cborText(v.String())
+}
+
+func cborMap(c *codec, v reflect.Value) map[string]any {
+	members := map[string]any{}
+	switch c.kind {
 	case kindMap:
-		keys := v.MapKeys()
-		slices.SortFunc(keys, func(x, y reflect.Value) int { return strings.Compare(x.String(), y.String()) })
-		b = cborHead(b, cborMap, uint64(len(keys)))
-		for _, key := range keys {
-			b = appendCBOR(cborText(b, key.String()), c.elem, v.MapIndex(key))
+		for key, value := range v.Seq2() {
+			members[cborText(key.String())] = cborValue(c.elem, value)
 		}
-		return b
 	case kindUnion:
 		if f, value := c.chosen(v); f != nil {
-			return appendCBOR(cborText(cborHead(b, cborMap, 1), f.xml), f.codec, value)
+			members[f.xml] = cborValue(f.codec, value)
 		}
-		return cborHead(b, cborMap, 0)
-	case kindBool:
-		if v.Bool() {
-			return append(b, cborTrue)
-		}
-		return append(b, cborFalse)
-	case kindInt:
-		if n := v.Int(); n < 0 {
-			return cborHead(b, cborInt, uint64(-1-n))
-		}
-		return cborHead(b, cborUint, uint64(v.Int()))
-	case kindFloat:
-		return cborFloat(b, v.Float())
-	case kindTime:
-		return cborFloat(append(b, cborTime), float64(timeOf(v).UnixMilli())/1e3)
-	case kindBlob:
-		return append(cborHead(b, cborBytes, uint64(v.Len())), v.Bytes()...)
-	}
-	return cborText(b, v.String())
-}
-
-func cborObject(b []byte, c *codec, v reflect.Value) []byte {
-	set := make([]*field, 0, len(c.fields))
-	for i := range c.fields {
-		if f := &c.fields[i]; f.written(v) {
-			set = append(set, f)
+	default:
+		for i := range c.fields {
+			if f := &c.fields[i]; f.written(v) {
+				members[f.xml] = cborValue(f.codec, v.Field(f.index))
+			}
 		}
 	}
-	b = cborHead(b, cborMap, uint64(len(set)))
-	for _, f := range set {
-		b = appendCBOR(cborText(b, f.xml), f.codec, v.Field(f.index))
-	}
-	return b
+	return members
 }

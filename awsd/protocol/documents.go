@@ -135,7 +135,7 @@ func (a *API) EncodeFor(r *http.Request, w http.ResponseWriter, op *Operation, r
 		w.WriteHeader(op.status)
 		return nil
 	}
-	return send(w, op.status, cborDocument, appendCBOR(nil, op.out, v))
+	return sendCBOR(w, op.status, cborValue(op.out, v))
 }
 
 const (
@@ -150,11 +150,11 @@ func (a *API) sendDocumentError(w http.ResponseWriter, in speech, status int, e 
 	members := append([]Field{{"__type", cmp.Or(a.Service.Documents.Shapes[e.Code], e.Code)}, {"message", e.Message}, {"Message", e.Message}}, e.Fields...)
 	if in == speaksCBOR {
 		w.Header()[cborHeader] = []string{cborName}
-		b := cborHead(nil, cborMap, uint64(len(members)))
+		body := map[string]string{}
 		for _, f := range members {
-			b = cborText(cborText(b, f.Name), f.Value)
+			body[f.Name] = cborText(f.Value)
 		}
-		return send(w, status, cborDocument, b)
+		return sendCBOR(w, status, body)
 	}
 	b := []byte{'{'}
 	for i, f := range members {
