@@ -18,6 +18,9 @@ import (
 	"strings"
 	"time"
 
+	"go.opentelemetry.io/otel/attribute"
+	oteltrace "go.opentelemetry.io/otel/trace"
+
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/internal/metrics"
@@ -58,7 +61,7 @@ type exchange struct {
 	steps   metrics.Steps        // where the time went
 	spent   time.Duration        // the sum of the steps
 	waited  func() time.Duration // for Raft; nil: nobody asks
-	span    *trace.Span
+	span    oteltrace.Span       // nil without Traces
 }
 
 // lap returns the time since the last step.
@@ -83,30 +86,34 @@ func (x *exchange) count(took time.Duration) {
 		r.Op = x.op
 	}
 	x.Answered(&r)
-	if x.span.Traced() {
+	if x.span != nil && x.span.IsRecording() {
 		x.trace(&r)
 	}
 }
 
 // trace ends the span of the request. Like the metrics, it has nothing of what the request was about.
 func (x *exchange) trace(r *metrics.Request) {
-	x.span.Name(r.Service + " " + cmp.Or(r.Op, "unknown"))
-	x.span.Set(trace.Attr{Key: "rpc.system", Value: "aws-api"}, trace.Attr{Key: "rpc.service", Value: r.Service}, trace.Attr{Key: "rpc.method", Value: r.Op},
-		trace.Attr{Key: "aws.request_id", Value: r.ID}, trace.Attr{Key: "http.response.status_code", Value: int64(r.Status)},
-		trace.Attr{Key: "http.request.body.size", Value: r.In}, trace.Attr{Key: "http.response.body.size", Value: r.Out})
+	x.span.SetName(r.Service + " " + cmp.Or(r.Op, "unknown"))
+	x.span.SetAttributes(attribute.String("rpc.system", "aws-api"),
+		attribute.String("rpc.service", r.Service), attribute.String("rpc.method", r.Op),
+		attribute.String("aws.request_id", r.ID), attribute.Int("http.response.status_code", r.Status),
+		attribute.Int64("http.request.body.size", r.In), attribute.Int64("http.response.body.size", r.Out))
 	at := r.Began
 	for _, step := range []struct {
 		name string
 		took time.Duration
 	}{{"verify", r.Steps.Verify}, {"authorize", r.Steps.Authorize}, {"handle", r.Steps.Handle}, {"answer", r.Steps.Send}} {
-		x.span.Step(step.name, at, step.took)
+		if step.took > 0 {
+			_, span := trace.Start(x.request.Context(), step.name, oteltrace.WithTimestamp(at))
+			span.End(oteltrace.WithTimestamp(at.Add(step.took)))
+		}
 		at = at.Add(step.took)
 	}
 	var err error
 	if r.Status >= 500 || r.Status == 0 {
 		err = errors.New(cmp.Or(x.code, "the connection was interrupted"))
 	}
-	x.span.End(err)
+	trace.End(x.span, err)
 }
 
 // patience is how long the bytes of the request may take.

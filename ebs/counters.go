@@ -3,14 +3,14 @@ package ebs
 import (
 	"sync/atomic"
 
-	"hive/internal/metrics"
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 // Counts says what guests have done with the volumes of this node since it started.
 type Counts struct {
 	Reads, Writes, Zeros    atomic.Int64
 	ReadBytes, WrittenBytes atomic.Int64
-	Flushes                 metrics.Times // also those of writes that must be durable at once
+	Flushes                 prometheus.Histogram // also those of writes that must be durable at once
 }
 
 func (c *Counts) read(n int) {

@@ -135,7 +135,7 @@ func (d exclusive) TryFlush() bool {
 	if d.v.failed.Load() || !d.v.log.TrySync() {
 		return false
 	}
-	d.v.counts.Flushes.Add(time.Duration(d.v.earlySync.Swap(0)))
+	d.v.counts.Flushes.Observe(time.Duration(d.v.earlySync.Swap(0)).Seconds())
 	return true
 }
 

@@ -10,8 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"hive/ebs/qlog"
 	"hive/fsm"
+	"hive/internal/metrics"
 )
 
 // kindMark is a log record that freezes a snapshot: the records before it are the snapshot's content. Its data is the
@@ -62,6 +65,7 @@ const checkpointBuffers = 8
 
 func newShared(cfg *Config) *shared {
 	s := &shared{
+		counts:  Counts{Flushes: prometheus.NewHistogram(metrics.HistogramOpts("hive_volume_flush_seconds"))},
 		content: newContent(cfg.Blobs, max(cfg.CacheBytes/8, 16<<20), cfg.Log),
 		cache:   newCache(cfg.CacheBytes),
 		buffers: make(chan []byte, checkpointBuffers),
@@ -355,7 +359,7 @@ func (v *volume) sync(ctx context.Context) error {
 	}
 	began := time.Now()
 	err := v.log.Sync(ctx)
-	v.counts.Flushes.Add(time.Since(began))
+	v.counts.Flushes.Observe(time.Since(began).Seconds())
 	if errors.Is(err, qlog.ErrFenced) || errors.Is(err, qlog.ErrFailed) {
 		v.fail(fencing(err))
 	}

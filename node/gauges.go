@@ -3,8 +3,9 @@ package node
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"hive/fsm"
 	"hive/internal/metrics"
@@ -48,43 +49,47 @@ func (n *Node) tellBackup(p *metrics.Page) {
 
 // proposals counts what this node proposes to a group.
 type proposals struct {
-	times  metrics.Times
-	failed atomic.Int64
+	seconds prometheus.Observer
+	failed  prometheus.Counter
+}
+
+func newProposals(r *metrics.Registry, group string) proposals {
+	return proposals{r.ProposalSeconds.WithLabelValues(group), r.FailedProposals.WithLabelValues(group)}
 }
 
 func (p *proposals) saw(ctx context.Context, began time.Time, err error) error {
 	took := time.Since(began)
-	p.times.Add(took)
+	p.seconds.Observe(took.Seconds())
 	metrics.Waited(ctx, took)
 	if err != nil {
-		p.failed.Add(1)
+		p.failed.Inc()
 	}
 	return err
 }
 
 // Propose counts.
 func (g *group) Propose(ctx context.Context, cmd fsm.Command) error {
-	ctx, span := trace.Begin(ctx, trace.Internal, "propose to "+string(g.id))
+	ctx, span := trace.Start(ctx, "propose to "+string(g.id))
 	err := g.proposals.saw(ctx, time.Now(), g.Group.Propose(ctx, cmd))
-	span.End(err)
+	trace.End(span, err)
 	return err
 }
 
 // ProposeEverywhere counts.
 func (g *group) ProposeEverywhere(ctx context.Context, cmd fsm.Command) error {
-	ctx, span := trace.Begin(ctx, trace.Internal, "propose everywhere to "+string(g.id))
+	ctx, span := trace.Start(ctx, "propose everywhere to "+string(g.id))
 	err := g.proposals.saw(ctx, time.Now(), g.Group.ProposeEverywhere(ctx, cmd))
-	span.End(err)
+	trace.End(span, err)
 	return err
 }
 
 // ReadIndex notes how long a request has waited for it.
 func (g *group) ReadIndex(ctx context.Context) error {
-	ctx, span := trace.Begin(ctx, trace.Internal, "read index of "+string(g.id))
+	ctx, span := trace.Start(ctx, "read index of "+string(g.id))
 	began := time.Now()
 	err := g.Group.ReadIndex(ctx)
 	metrics.Waited(ctx, time.Since(began))
-	span.End(err)
+	trace.End(span, err)
 	return err
 }
 
@@ -106,8 +111,6 @@ func (n *Node) tellGroups(p *metrics.Page) {
 		p.Flag("hive_raft_has_leader", led, id)
 		p.Flag("hive_raft_leader", g.IsLeader(), id)
 		p.Flag("hive_raft_damaged", g.Trouble() != nil, id)
-		p.Times("hive_raft_proposal_seconds", &g.proposals.times, id)
-		p.Set("hive_raft_proposals_failed_total", float64(g.proposals.failed.Load()), id)
 		s := have[i]
 		if s == nil {
 			continue
@@ -120,13 +123,6 @@ func (n *Node) tellGroups(p *metrics.Page) {
 			p.Set("hive_raft_last_contact_seconds", s.LastContact.Seconds(), id)
 		}
 	}
-}
-
-// tellDisks adds what the parts of the node do on its disk.
-func (n *Node) tellDisks(p *metrics.Page) {
-	n.meters.raft.Tell(p, "raft")
-	n.meters.objects.Tell(p, "objects")
-	n.meters.volumes.Tell(p, "volumes")
 }
 
 // tellShards adds the figures of the blob layer: of this node's disk and shards, and of the repairs that the cluster owes.
@@ -187,7 +183,7 @@ func (n *Node) tellVolumes(p *metrics.Page) {
 	p.Set("hive_volume_operations_total", float64(c.Zeros.Load()), "zero")
 	p.Set("hive_volume_read_bytes_total", float64(c.ReadBytes.Load()))
 	p.Set("hive_volume_written_bytes_total", float64(c.WrittenBytes.Load()))
-	p.Times("hive_volume_flush_seconds", &c.Flushes)
+	p.Add(c.Flushes)
 	missing, stalled := 0, 0
 	for _, t := range m.Health() {
 		switch volumeKinds[t.Kind] {

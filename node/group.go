@@ -48,7 +48,9 @@ func (d *daemon) openGroups() error {
 		if err != nil {
 			return err
 		}
-		d.groups = append(d.groups, &group{Group: g, id: cfg.Group, leaderWatch: newLeaderWatch()})
+		d.groups = append(d.groups, &group{
+			Group: g, id: cfg.Group, leaderWatch: newLeaderWatch(), proposals: newProposals(d.metrics, string(cfg.Group)),
+		})
 		// Only the first node creates the groups. The other nodes are added to them.
 		if d.dir.Exists(nodedir.FileGenesis) {
 			if err := g.Bootstrap(context.Background()); err != nil {
@@ -71,7 +73,7 @@ func mapGroups[T any](groups []*group, convert func(*group) T) (out []T) {
 func (d *daemon) groupConfig(id fsm.GroupID, class fsm.Class, boot string) raftnode.Config {
 	return raftnode.Config{
 		Group: id, Class: class, Node: d.cfg.Node, Dir: filepath.Join(d.opts.Dir, "raft", string(id)), BootID: boot,
-		FS: vfs.Metered(vfs.OS{}, &d.meters.raft),
+		FS: vfs.Metered(vfs.OS{}, d.metrics.RaftDisk),
 		Dial: func(ctx context.Context, node fsm.NodeID, id fsm.GroupID) (net.Conn, error) {
 			return d.port.Dial(ctx, node, protoRaft(id))
 		},

@@ -1,13 +1,16 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
+	"log/slog"
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"hive/fsm"
 	"hive/internal/metrics"
@@ -59,19 +62,17 @@ func (n *Node) isScrapeToken(given string) bool {
 }
 
 // sendMetrics answers callers that are trusted already: operators and peers.
-func (n *Node) sendMetrics(w http.ResponseWriter, _ *http.Request) {
-	var out bytes.Buffer
-	if _, err := n.page(time.Now()).WriteTo(&out); err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	w.Header().Set("Content-Type", metrics.ContentType)
+func (n *Node) sendMetrics(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
-	_, _ = out.WriteTo(w) // a client that has gone needs no answer
+	promhttp.HandlerFor(n.scrape(), promhttp.HandlerOpts{
+		ErrorHandling:      promhttp.ContinueOnError,
+		ErrorLog:           slog.NewLogLogger(n.log.Handler(), slog.LevelError),
+		DisableCompression: true,
+	}).ServeHTTP(w, r)
 }
 
-// page collects the node's metrics. It never waits for a disk.
-func (n *Node) page(now time.Time) *metrics.Page {
+// scrape collects the node's metrics. It never waits for a disk.
+func (n *Node) scrape() prometheus.Gatherer {
 	p := &metrics.Page{}
 	p.Set("hive_node_info", 1, string(n.cfg.Node), cluster.Version)
 	p.Set("hive_start_time_seconds", float64(n.began.UnixMilli())/1000)
@@ -80,19 +81,14 @@ func (n *Node) page(now time.Time) *metrics.Page {
 	n.tellClock(p)
 	n.tellMembers(p)
 	n.tellBackup(p)
-	n.requests.Tell(p)
 	n.tellWorkers(p)
 	p.Set("hive_trace_spans_dropped_total", float64(n.traces.Dropped()))
 	n.tellGroups(p)
-	n.tellDisks(p)
 	n.tellShards(p)
 	n.tellVolumes(p)
 	n.tellGuests(p)
 	if err := metrics.TellProcess(p); err != nil {
 		n.log.Warn("some process metrics are missing", "err", err)
 	}
-	if err := p.Err(); err != nil {
-		n.log.Error("some metrics are missing", "err", err)
-	}
-	return p
+	return n.metrics.With(p)
 }

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -75,7 +76,8 @@ func testScrape(t *testing.T, c *testcluster.Cluster) {
 	for _, to := range made.Targets {
 		status, text := get(to.Addr, "Bearer "+made.Token)
 		samples, err := metrics.Parse(strings.NewReader(text))
-		if status != http.StatusOK || err != nil || len(samples) == 0 || samples[0].Labels["id"] != to.Node {
+		info := slices.IndexFunc(samples, func(s metrics.Sample) bool { return s.Name == "hive_node_info" })
+		if status != http.StatusOK || err != nil || info < 0 || samples[info].Labels["id"] != to.Node {
 			t.Errorf("%s: %d, %v, %.300s", to.Addr, status, err, text)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/metrics"
 	"hive/node/admin"
 	"hive/node/internal/httpjson"
 	"hive/node/support"
@@ -50,12 +51,12 @@ func (i instruments) LogLevel(ctx context.Context, node fsm.NodeID, ch admin.Log
 
 func (n *Node) observed(back time.Duration) admin.Observed {
 	now := time.Now()
-	out := admin.Observed{Node: n.cfg.Node, Slow: n.requests.Slow.Since(now.Add(-back))}
-	var page bytes.Buffer
-	if _, err := n.page(now).WriteTo(&page); err != nil {
+	out := admin.Observed{Node: n.cfg.Node, Slow: n.metrics.Slow.Since(now.Add(-back))}
+	page, err := metrics.Text(n.scrape())
+	if err != nil {
 		out.Error = err.Error()
 	}
-	out.Metrics = page.String()
+	out.Metrics = string(page)
 	return out
 }
 
@@ -144,13 +145,9 @@ func (d *daemon) files(ctx context.Context) admin.NodeFiles {
 		},
 		"settings.json": func(ctx context.Context) ([]byte, error) { return indented(d.operator.Settings(ctx)) },
 		"node.json":     func(context.Context) ([]byte, error) { return indented(d.cfg, nil) },
-		"metrics.txt": func(context.Context) ([]byte, error) {
-			var out bytes.Buffer
-			_, err := d.page(time.Now()).WriteTo(&out)
-			return out.Bytes(), err
-		},
+		"metrics.txt":   func(context.Context) ([]byte, error) { return metrics.Text(d.scrape()) },
 		"slow.json": func(context.Context) ([]byte, error) {
-			return indented(d.requests.Slow.Since(time.Now().Add(-time.Hour)), nil)
+			return indented(d.metrics.Slow.Since(time.Now().Add(-time.Hour)), nil)
 		},
 		"log.txt": func(context.Context) ([]byte, error) {
 			if d.opts.LogEnd == nil {

@@ -71,6 +71,7 @@ func Run(ctx context.Context, opts Options) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	d := &daemon{Node: &Node{dir: nodedir.Dir(opts.Dir), opts: opts, log: opts.Log, began: time.Now()}, stop: stop}
+	d.metrics = metrics.NewRegistry()
 	d.guard = membership.NewGuard(membership.GuardConfig{Dir: d.dir, Peers: opts.Peers, Stop: stop, Log: d.log})
 	d.workers = supervise.New(d.log)
 	ctx = d.workers.Context(ctx)
@@ -199,8 +200,7 @@ type Node struct {
 	lease     *lease.Host
 	events    eventBridge
 	notify    notifications
-	requests  metrics.Requests // to the AWS ports
-	meters    struct{ raft, objects, volumes metrics.Disk }
+	metrics   *metrics.Registry
 	awsAsRoot lateHandler            // the AWS API for clients of the admin socket
 	alsoAt    atomic.Pointer[string] // the other address of the AWS API, if there is one
 }

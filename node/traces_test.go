@@ -45,8 +45,8 @@ func TestATraceShowsWhatARequestDidOnWhichNode(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, s := range x.ResourceSpans[0].ScopeSpans[0].Spans {
-			if s.TraceID == trace {
-				names[x.ResourceSpans[0].Resource.Attributes[2].Value.StringValue+" "+s.Name] = true
+			if strings.EqualFold(s.TraceID, trace) {
+				names[x.ResourceSpans[0].Resource.Attributes[0].Value.StringValue+" "+s.Name] = true // host.name
 			}
 		}
 	}))

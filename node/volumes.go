@@ -28,7 +28,7 @@ func (n *Node) openVolumes(store *shard.Store) (*ebs.Manager, error) {
 		user = nil
 	}
 	m, err := ebs.New(ebs.Config{
-		Node: n.cfg.Node, Dir: n.dir.Path("ebs"), RunDir: n.cfg.RunDir(n.dir), FS: vfs.Metered(vfs.OS{}, &n.meters.volumes), Control: n.control, Index: index,
+		Node: n.cfg.Node, Dir: n.dir.Path("ebs"), RunDir: n.cfg.RunDir(n.dir), FS: vfs.Metered(vfs.OS{}, n.metrics.VolumeDisk), Control: n.control, Index: index,
 		Blobs: chunks{store}, Client: n.port.Client(), Dial: n.port.Dial, Alive: n.alive, Held: n.lease.Held, Leader: n.control.IsLeader,
 		User: user, Keys: n.keys, Clock: n.clock.Now, Log: n.log,
 	})

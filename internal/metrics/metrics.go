@@ -1,23 +1,14 @@
-// Package metrics has the metrics of a node: their catalogue, the page for Prometheus, and the counters that requests feed. It never
-// reads a record or a disk: the other packages hand in their numbers.
-//
-// The text format (Prometheus' "Exposition formats", version 0.0.4) is written here and not by a library. Nearly all of Hive's metrics are
-// numbers that its packages keep anyway and that are read when somebody asks. So a library would only add its own registry:
-// prometheus/client_golang takes 2 MB of the program, and VictoriaMetrics/metrics writes no help texts.
+// Package metrics declares a node's Prometheus metrics. Events are counted in a Registry as they happen; values that
+// other packages keep anyway are added to a Page for each scrape. It never reads a record or a disk, and does not use
+// client_golang's default registry.
 package metrics
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
-	"math"
-	"strconv"
 	"strings"
-)
 
-// ContentType is that of a page.
-const ContentType = "text/plain; version=0.0.4; charset=utf-8"
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 // Kind is the type of a metric in Prometheus.
 type Kind string
@@ -37,17 +28,26 @@ type Metric struct {
 	Help   string
 }
 
-// Page collects the values of one moment. Its zero value is ready for use by one goroutine.
-type Page struct {
-	lines map[string]*bytes.Buffer // by metric
-	errs  []error
-}
+// Page is a prometheus.Collector of the values of one scrape. Its zero value is ready for use by one goroutine.
+type Page struct{ metrics []prometheus.Metric }
 
-// Set adds a value with the values of the metric's labels.
+// Add adds a metric.
+func (p *Page) Add(m prometheus.Metric) { p.metrics = append(p.metrics, m) }
+
+// Set adds the value of a gauge or counter. Gathering reports a name or labels that do not match the catalogue.
 func (p *Page) Set(name string, value float64, labels ...string) {
-	if m := p.metric(name, len(labels)); m != nil {
-		p.line(m, "", labels, "", value)
+	desc, kind := prometheus.NewInvalidDesc(fmt.Errorf("%s is not in the catalogue", name)), prometheus.GaugeValue
+	if row, ok := byName[name]; ok {
+		desc = prometheus.NewDesc(name, row.Help, strings.Fields(row.Labels), nil)
+		if row.Kind == Counter {
+			kind = prometheus.CounterValue
+		}
 	}
+	m, err := prometheus.NewConstMetric(desc, kind, value, labels...)
+	if err != nil {
+		m = prometheus.NewInvalidMetric(desc, err)
+	}
+	p.Add(m)
 }
 
 // Flag adds 1 or 0.
@@ -59,84 +59,12 @@ func (p *Page) Flag(name string, on bool, labels ...string) {
 	p.Set(name, value, labels...)
 }
 
-// Times adds a histogram.
-func (p *Page) Times(name string, t *Times, labels ...string) {
-	m := p.metric(name, len(labels))
-	if m == nil {
-		return
+// Describe implements prometheus.Collector. A page is unchecked, because its metrics depend on the node's capabilities.
+func (*Page) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (p *Page) Collect(to chan<- prometheus.Metric) {
+	for _, m := range p.metrics {
+		to <- m
 	}
-	var count uint64
-	for i := range t.buckets {
-		count += t.buckets[i].Load()
-		p.line(m, "_bucket", labels, bounds(i), float64(count))
-	}
-	p.line(m, "_sum", labels, "", float64(t.sum.Load())/1e9)
-	p.line(m, "_count", labels, "", float64(count))
 }
-
-func (p *Page) metric(name string, labels int) *Metric {
-	m, ok := byName[name]
-	if !ok || len(strings.Fields(m.Labels)) != labels {
-		p.errs = append(p.errs, fmt.Errorf("metric %s with %d labels is not in the catalogue", name, labels))
-		return nil
-	}
-	return m
-}
-
-func (p *Page) line(m *Metric, suffix string, labels []string, le string, value float64) {
-	if p.lines == nil {
-		p.lines = map[string]*bytes.Buffer{}
-	}
-	to := p.lines[m.Name]
-	if to == nil {
-		to = &bytes.Buffer{}
-		p.lines[m.Name] = to
-	}
-	to.WriteString(m.Name + suffix)
-	between := byte('{')
-	pair := func(name, value string) {
-		to.WriteByte(between)
-		to.WriteString(name + `="`)
-		_, _ = escaper.WriteString(to, value) // a buffer takes everything
-		to.WriteByte('"')
-		between = ','
-	}
-	for i, name := range strings.Fields(m.Labels) {
-		pair(name, labels[i])
-	}
-	if le != "" {
-		pair("le", le)
-	}
-	if between == ',' {
-		to.WriteByte('}')
-	}
-	to.WriteByte(' ')
-	to.WriteString(number(value))
-	to.WriteByte('\n')
-}
-
-// escaper protects the text of a label.
-var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-
-func number(v float64) string {
-	if v == math.Trunc(v) && math.Abs(v) < 1<<53 {
-		return strconv.FormatInt(int64(v), 10)
-	}
-	return strconv.FormatFloat(v, 'g', -1, 64)
-}
-
-// WriteTo writes the page in the order of the catalogue.
-func (p *Page) WriteTo(w io.Writer) (int64, error) {
-	var out bytes.Buffer
-	for i := range Catalogue {
-		m := &Catalogue[i]
-		if lines := p.lines[m.Name]; lines != nil {
-			fmt.Fprintf(&out, "# HELP %s %s\n# TYPE %s %s\n", m.Name, m.Help, m.Name, m.Kind)
-			out.Write(lines.Bytes())
-		}
-	}
-	return out.WriteTo(w)
-}
-
-// Err returns an error if a value has no row in the catalogue. The page lacks it.
-func (p *Page) Err() error { return errors.Join(p.errs...) }

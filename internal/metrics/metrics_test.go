@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"reflect"
@@ -9,15 +8,22 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 )
+
+func textOf(p *Page) (string, error) {
+	text, err := Text((&Registry{registry: prometheus.NewRegistry()}).With(p))
+	return string(text), err
+}
 
 func pageOf(t *testing.T, p *Page) string {
 	t.Helper()
-	var out bytes.Buffer
-	if _, err := p.WriteTo(&out); err != nil {
+	text, err := textOf(p)
+	if err != nil {
 		t.Fatal(err)
 	}
-	return out.String()
+	return text
 }
 
 func TestAPageSaysWhatItWasTold(t *testing.T) {
@@ -32,7 +38,8 @@ func TestAPageSaysWhatItWasTold(t *testing.T) {
 	}
 	samples, err := Parse(strings.NewReader(text))
 	if err != nil || !reflect.DeepEqual(samples, []Sample{
-		{"hive_node_info", map[string]string{"id": "a \"quoted\"\\\n", "version": "0.2.0"}, 1}, {"hive_start_time_seconds", nil, 1.5},
+		{"hive_node_info", map[string]string{"id": "a \"quoted\"\\\n", "version": "0.2.0"}, 1},
+		{"hive_start_time_seconds", map[string]string{}, 1.5},
 	}) {
 		t.Errorf("%+v, %v", samples, err)
 	}
@@ -42,14 +49,14 @@ func TestAValueWithoutARowInTheCatalogueIsReported(t *testing.T) {
 	var p Page
 	p.Set("hive_nonsense", 1)
 	p.Set("hive_node_info", 1, "one label")
-	if text := pageOf(t, &p); text != "" || p.Err() == nil {
-		t.Errorf("%q, %v", text, p.Err())
+	if text, err := textOf(&p); text != "" || err == nil {
+		t.Errorf("%q, %v", text, err)
 	}
 }
 
 func TestATextThatIsNoPageIsRefused(t *testing.T) {
 	for _, text := range []string{"x", "x{", `x{a="b"`, `x{a="b} 1`, `x{a} 1`, "x one", `x{a="b"c="d"} 1`} {
-		if got, err := Parse(strings.NewReader(text)); err == nil {
+		if got, err := Parse(strings.NewReader(text + "\n")); err == nil {
 			t.Errorf("%q: %+v", text, got)
 		}
 	}
@@ -70,12 +77,12 @@ func TestTheCatalogueKeepsToPrometheusNames(t *testing.T) {
 }
 
 func TestATimeIsInTheFirstBucketThatHoldsIt(t *testing.T) {
-	var h Times
+	h := prometheus.NewHistogram(HistogramOpts("hive_volume_flush_seconds"))
 	for _, d := range []time.Duration{0, time.Millisecond, time.Millisecond + 1, time.Hour} {
-		h.Add(d)
+		h.Observe(d.Seconds())
 	}
 	var p Page
-	p.Times("hive_volume_flush_seconds", &h)
+	p.Add(h)
 	text := pageOf(t, &p)
 	for _, line := range []string{`{le="0.0005"} 1`, `{le="0.001"} 2`, `{le="0.0025"} 3`, `{le="30"} 3`, `{le="+Inf"} 4`, "_count 4"} {
 		if !strings.Contains(text, line+"\n") {
@@ -85,26 +92,25 @@ func TestATimeIsInTheFirstBucketThatHoldsIt(t *testing.T) {
 }
 
 func TestRequestsAreCountedByOperationAndStatus(t *testing.T) {
-	var q Requests
+	q := NewRegistry()
 	for _, status := range []int{200, 204, 404, 503, 0, 999} {
-		q.Note(&Request{Service: "s3", Op: "GetObject", Status: status, In: 1, Out: 10, Took: time.Millisecond})
+		q.ObserveRequest(&Request{Service: "s3", Op: "GetObject", Status: status, In: 1, Out: 10, Took: time.Millisecond})
 	}
-	q.Note(&Request{Service: "ec2", Status: 400})
-	var p Page
-	q.Tell(&p)
-	text := pageOf(t, &p)
+	q.ObserveRequest(&Request{Service: "ec2", Status: 400})
+	raw, err := Text(q.With(&Page{}))
+	text := string(raw)
 	for _, line := range []string{
-		`hive_api_requests_total{service="ec2",operation="none",status="4xx"} 1`,
-		`hive_api_requests_total{service="s3",operation="GetObject",status="2xx"} 2`,
-		`hive_api_requests_total{service="s3",operation="GetObject",status="cut"} 2`,
-		`hive_api_sent_bytes_total{service="s3",operation="GetObject"} 60`,
-		`hive_api_request_seconds_count{service="s3",operation="GetObject"} 6`,
+		`hive_api_requests_total{operation="none",service="ec2",status="4xx"} 1`,
+		`hive_api_requests_total{operation="GetObject",service="s3",status="2xx"} 2`,
+		`hive_api_requests_total{operation="GetObject",service="s3",status="cut"} 2`,
+		`hive_api_sent_bytes_total{operation="GetObject",service="s3"} 60`,
+		`hive_api_request_seconds_count{operation="GetObject",service="s3"} 6`,
 	} {
 		if !strings.Contains(text, line+"\n") {
 			t.Errorf("no %s in\n%s", line, text)
 		}
 	}
-	if err := p.Err(); err != nil {
+	if err != nil {
 		t.Error(err)
 	}
 }
@@ -134,12 +140,12 @@ func TestTheSlowestRequestsOfEachMinuteAreKept(t *testing.T) {
 	}
 }
 
-func BenchmarkNote(b *testing.B) {
-	var q Requests
+func BenchmarkObserveRequest(b *testing.B) {
+	q := NewRegistry()
 	r := Request{Service: "s3", Op: "GetObject", Status: 200, In: 1, Out: 4096, Took: time.Millisecond, Began: time.Now()}
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
-			q.Note(&r)
+			q.ObserveRequest(&r)
 		}
 	})
 }

@@ -1,12 +1,11 @@
 package metrics
 
 import (
-	"bytes"
 	"fmt"
-	"os"
 	"runtime/metrics"
-	"strconv"
 	"syscall"
+
+	"github.com/prometheus/procfs"
 )
 
 // runtimeMetrics maps names of package runtime/metrics to the catalogue.
@@ -17,7 +16,7 @@ var runtimeMetrics = []struct{ from, to string }{
 	{"/gc/cycles/total:gc-cycles", "hive_go_gc_cycles_total"},
 }
 
-// TellProcess adds the figures of this process and its runtime to a page.
+// TellProcess adds process and runtime metrics to a page. client_golang's collectors would rename them.
 func TellProcess(p *Page) error {
 	samples := make([]metrics.Sample, len(runtimeMetrics))
 	for i, m := range runtimeMetrics {
@@ -31,7 +30,7 @@ func TellProcess(p *Page) error {
 	}
 	var used syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
-		return fmt.Errorf("processor time: %w", err)
+		return fmt.Errorf("CPU time: %w", err)
 	}
 	p.Set("hive_process_cpu_seconds_total", float64(used.Utime.Nano()+used.Stime.Nano())/1e9)
 	var files syscall.Rlimit
@@ -39,23 +38,19 @@ func TellProcess(p *Page) error {
 		return fmt.Errorf("limit of open files: %w", err)
 	}
 	p.Set("hive_process_max_files", float64(files.Cur))
-	open, err := os.ReadDir("/proc/self/fd")
+	self, err := procfs.Self()
 	if err != nil {
 		return err
 	}
-	p.Set("hive_process_open_files", float64(len(open)-1)) // but for the one that reads the directory
-	statm, err := os.ReadFile("/proc/self/statm")
+	open, err := self.FileDescriptorsLen()
 	if err != nil {
 		return err
 	}
-	fields := bytes.Fields(statm)
-	if len(fields) < 2 {
-		return fmt.Errorf("/proc/self/statm: %q", statm)
-	}
-	pages, err := strconv.Atoi(string(fields[1]))
+	p.Set("hive_process_open_files", float64(open))
+	stat, err := self.Stat()
 	if err != nil {
-		return fmt.Errorf("/proc/self/statm: %w", err)
+		return err
 	}
-	p.Set("hive_process_resident_bytes", float64(pages*os.Getpagesize()))
+	p.Set("hive_process_resident_bytes", float64(stat.ResidentMemory()))
 	return nil
 }

@@ -2,10 +2,6 @@ package metrics
 
 import (
 	"cmp"
-	"maps"
-	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -35,78 +31,15 @@ type Steps struct {
 // classes are the values of the label status.
 var classes = [...]string{"cut", "1xx", "2xx", "3xx", "4xx", "5xx"}
 
-// Requests counts the requests of a node. Its zero value is ready. It is safe for concurrent use.
-type Requests struct {
-	Slow Slow
-	// known is replaced as a whole when an operation is called for the first time, so that counting takes no lock. The services' models
-	// limit its size.
-	known atomic.Pointer[map[operation]*series]
-	mu    sync.Mutex // held while known is replaced
-}
-
-type operation struct{ service, op string }
-
-type series struct {
-	status  [len(classes)]atomic.Uint64
-	in, out atomic.Int64
-	times   Times
-}
-
-// Note counts a request.
-func (q *Requests) Note(r *Request) {
-	s := q.of(operation{r.Service, r.Op})
-	class := r.Status / 100
+// ObserveRequest counts a request.
+func (r *Registry) ObserveRequest(req *Request) {
+	op, class := cmp.Or(req.Op, "none"), req.Status/100
 	if class >= len(classes) {
 		class = 0
 	}
-	s.status[class].Add(1)
-	s.times.Add(r.Took)
-	if r.In > 0 {
-		s.in.Add(r.In)
-	}
-	if r.Out > 0 {
-		s.out.Add(r.Out)
-	}
-	q.Slow.note(r)
-}
-
-func (q *Requests) of(op operation) *series {
-	if all := q.known.Load(); all != nil {
-		if s := (*all)[op]; s != nil {
-			return s
-		}
-	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	more := map[operation]*series{}
-	if all := q.known.Load(); all != nil {
-		if s := (*all)[op]; s != nil {
-			return s
-		}
-		maps.Copy(more, *all)
-	}
-	s := &series{}
-	more[op] = s
-	q.known.Store(&more)
-	return s
-}
-
-// Tell adds the counters to a page.
-func (q *Requests) Tell(p *Page) {
-	all := q.known.Load()
-	if all == nil {
-		return
-	}
-	ops := slices.SortedFunc(maps.Keys(*all), func(a, b operation) int { return cmp.Or(cmp.Compare(a.service, b.service), cmp.Compare(a.op, b.op)) })
-	for _, op := range ops {
-		s, name := (*all)[op], cmp.Or(op.op, "none")
-		for i, class := range classes {
-			if n := s.status[i].Load(); n > 0 {
-				p.Set("hive_api_requests_total", float64(n), op.service, name, class)
-			}
-		}
-		p.Times("hive_api_request_seconds", &s.times, op.service, name)
-		p.Set("hive_api_received_bytes_total", float64(s.in.Load()), op.service, name)
-		p.Set("hive_api_sent_bytes_total", float64(s.out.Load()), op.service, name)
-	}
+	r.requests.WithLabelValues(req.Service, op, classes[class]).Inc()
+	r.requestSeconds.WithLabelValues(req.Service, op).Observe(req.Took.Seconds())
+	r.received.WithLabelValues(req.Service, op).Add(float64(max(req.In, 0)))
+	r.sent.WithLabelValues(req.Service, op).Add(float64(max(req.Out, 0)))
+	r.Slow.note(req)
 }

@@ -4,27 +4,31 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/trace"
 )
 
-// Transport returns a client's transport that has the receivers of a traced request continue its trace.
+// Transport records a client span for each sampled request and propagates its trace.
 func Transport(next http.RoundTripper) http.RoundTripper { return transport{next} }
 
 type transport struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
 func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	ctx, span := Begin(req.Context(), Client, nameOf(req))
-	if span == nil {
+	if !trace.SpanContextFromContext(req.Context()).IsSampled() {
 		return t.next.RoundTrip(req)
 	}
-	span.Set(Attr{"server.address", req.URL.Host})
+	ctx, span := Start(req.Context(), nameOf(req), trace.WithSpanKind(trace.SpanKindClient))
+	span.SetAttributes(attribute.String("server.address", req.URL.Host))
 	req = req.Clone(ctx)
-	span.Inject(req.Header)
+	propagation.TraceContext{}.Inject(ctx, propagation.HeaderCarrier(req.Header))
 	resp, err := t.next.RoundTrip(req)
 	if err == nil {
-		span.Set(Attr{"http.response.status_code", int64(resp.StatusCode)})
+		span.SetAttributes(attribute.Int("http.response.status_code", resp.StatusCode))
 	}
-	span.End(err)
+	End(span, err)
 	return resp, err
 }
 
@@ -35,27 +39,20 @@ func (t transport) CloseIdleConnections() {
 	}
 }
 
-var errBroken = errors.New("the response was interrupted")
+var errAborted = errors.New("the response was aborted")
 
 // Handler continues the traces of other nodes' requests.
 func (r *Recorder) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		ctx, span := r.Continue(req.Context(), req.Header, "")
-		if span == nil {
+		if req.Header.Get("Traceparent") == "" { // the sender did not sample the request
 			next.ServeHTTP(w, req)
 			return
 		}
-		span.Name(nameOf(req))
-		defer func() {
-			p := recover()
-			if p == nil {
-				span.End(nil)
-				return
-			}
-			span.End(errBroken)
-			panic(p)
-		}()
+		ctx, span := r.Request(req.Context(), req.Header, nameOf(req))
+		err := errAborted // remains if the handler panics
+		defer func() { End(span, err) }()
 		next.ServeHTTP(w, req.WithContext(ctx))
+		err = nil
 	})
 }
 

@@ -1,170 +1,148 @@
 package trace
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
-	"io"
+	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/sdk/resource"
+	sdk "go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/trace"
 )
 
 const (
-	maxKept  = 8192             // spans that wait; more are dropped
-	maxSent  = 1024             // spans in one request
-	sendTime = 10 * time.Second // for one request
+	maxQueued     = 8192 // spans that await export; more are dropped
+	maxBatch      = 1024 // spans in one request
+	exportTimeout = 10 * time.Second
 )
 
-// Recorder keeps the spans of a node until they are sent.
+// Recorder samples and exports the spans of a node.
 type Recorder struct {
-	node, version string
-	every         time.Duration
-	log           *slog.Logger
-	to            atomic.Pointer[Collector]
-	spans         chan ended
-	dropped       atomic.Int64
+	provider  *sdk.TracerProvider
+	tracer    trace.Tracer
+	interval  time.Duration // between exports
+	log       *slog.Logger
+	collector atomic.Pointer[Collector]
+	running   atomic.Bool
+	dropped   atomic.Int64
 }
 
-// Collector says where spans are sent, and how many requests of a hundred are traced that bring no decision of their client.
+// Collector holds the settings for tracing.
 type Collector struct {
-	URL     string // of the OTLP receiver, without /v1/traces; "" for none
-	Percent float64
+	URL     string  // of the OTLP receiver, without /v1/traces; "" turns tracing off
+	Percent float64 // sampling rate for requests without a traceparent header
 }
 
-// NewRecorder returns a recorder that records nothing until Send names a collector.
+// NewRecorder returns a recorder that records nothing until it runs and Send names a collector.
 func NewRecorder(node, version string, log *slog.Logger) *Recorder {
-	return &Recorder{node: node, version: version, every: 2 * time.Second, log: log, spans: make(chan ended, maxKept)}
+	r := &Recorder{interval: 2 * time.Second, log: log}
+	r.provider = sdk.NewTracerProvider(
+		sdk.WithSampler(sdk.AlwaysSample()), // Request samples, so that other requests allocate no span
+		sdk.WithResource(resource.NewSchemaless(
+			attribute.String("service.name", "hive"), attribute.String("service.version", version),
+			attribute.String("service.instance.id", node), attribute.String("host.name", node))))
+	r.tracer = r.provider.Tracer("hive", trace.WithInstrumentationVersion(version))
+	r.Send(Collector{})
+	return r
 }
 
-// Send sets the collector.
-func (r *Recorder) Send(to Collector) { r.to.Store(&to) }
+// Send sets the collector. It may be called at any time.
+func (r *Recorder) Send(to Collector) { r.collector.Store(&to) }
 
-func (r *Recorder) collector() Collector {
-	if to := r.to.Load(); to != nil {
-		return *to
-	}
-	return Collector{}
-}
-
-// Request begins the span of a request that a client has sent. The client decides whether it is traced, or else chance.
-func (r *Recorder) Request(ctx context.Context, h http.Header, name string) (context.Context, *Span) {
-	to := r.collector()
-	if to.URL == "" {
-		return ctx, nil
-	}
-	trace, parent, recorded, ok := parse(h.Get(header))
-	if !ok {
-		if recorded = rand.Float64()*100 < to.Percent; recorded {
-			fill(trace[:])
-		}
-	}
-	if !recorded {
-		return ctx, nil
-	}
-	s := &Span{rec: r, trace: trace, id: newID(), parent: parent, name: name, kind: Server, began: time.Now()}
-	return with(ctx, s), s
-}
-
-// Continue is Request for a request of another node, which has decided already.
-func (r *Recorder) Continue(ctx context.Context, h http.Header, name string) (context.Context, *Span) {
-	if _, has := h[header]; !has {
-		return ctx, nil
-	}
-	return r.Request(ctx, h, name)
-}
-
-// ended is a span as it is sent.
-type ended struct {
-	*Span
-	at  time.Time
-	err error
-}
-
-// keep is called with the span locked, once.
-func (r *Recorder) keep(s *Span, at time.Time, err error) {
-	select {
-	case r.spans <- ended{s, at, err}:
-	default:
-		r.dropped.Add(1)
-	}
-}
-
-// Dropped returns how many spans were not sent, because the collector did not answer or there were too many.
+// Dropped returns how many spans were lost to a full queue or a failed export.
 func (r *Recorder) Dropped() int64 { return r.dropped.Load() }
 
-// Run sends spans until ctx ends.
+// Request starts the server span of a request if it is sampled. A valid traceparent header overrides the sampling rate.
+func (r *Recorder) Request(ctx context.Context, h http.Header, name string) (context.Context, trace.Span) {
+	to := r.collector.Load()
+	if to.URL == "" || !r.running.Load() {
+		return ctx, untraced
+	}
+	remote := propagation.TraceContext{}.Extract(ctx, propagation.HeaderCarrier(h))
+	sampled := rand.Float64()*100 < to.Percent
+	if parent := trace.SpanContextFromContext(remote); parent.IsValid() {
+		sampled = parent.IsSampled()
+	}
+	if !sampled {
+		return ctx, untraced
+	}
+	return Start(context.WithValue(remote, tracerKey{}, r.tracer), name, trace.WithSpanKind(trace.SpanKindServer))
+}
+
+// Run exports spans until ctx ends. It drops those that are still queued then, so that no collector delays a shutdown.
 func (r *Recorder) Run(ctx context.Context) error {
-	client := &http.Client{Timeout: sendTime}
-	tick := time.NewTicker(r.every)
-	defer tick.Stop()
-	failing := false
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		for full := true; full; {
-			some := r.take()
-			full = len(some) == maxSent
-			if len(some) == 0 {
-				break
-			}
-			err := r.send(ctx, client, some)
-			if err != nil {
-				r.dropped.Add(int64(len(some)))
-			}
-			if failing != (err != nil) && ctx.Err() == nil {
-				if failing = err != nil; failing {
-					r.log.Warn("the collector of traces does not take them", "err", err)
-				} else {
-					r.log.Info("the collector of traces takes them again")
-				}
-			}
-		}
-	}
-}
-
-func (r *Recorder) take() (out []ended) {
-	for len(out) < maxSent {
-		select {
-		case s := <-r.spans:
-			out = append(out, s)
-		default:
-			return out
-		}
-	}
-	return out
-}
-
-func (r *Recorder) send(ctx context.Context, client *http.Client, spans []ended) error {
-	to := r.collector().URL
-	if to == "" {
-		return nil // switched off meanwhile
-	}
-	body, err := json.Marshal(r.export(spans))
-	if err != nil {
-		return err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to+"/v1/traces", bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if _, err := io.Copy(io.Discard, io.LimitReader(resp.Body, 1<<20)); err != nil {
-		return err
-	}
-	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("it returned %s", resp.Status)
-	}
+	e := &exporter{rec: r, ctx: ctx}
+	q := &queue{exporter: e, SpanProcessor: sdk.NewBatchSpanProcessor(e,
+		sdk.WithMaxQueueSize(maxQueued), sdk.WithMaxExportBatchSize(maxBatch), sdk.WithBatchTimeout(r.interval))}
+	r.provider.RegisterSpanProcessor(q)
+	defer r.provider.UnregisterSpanProcessor(q)
+	r.running.Store(true)
+	defer r.running.Store(false)
+	<-ctx.Done()
 	return nil
 }
+
+// queue counts the spans that do not fit into the batch processor, which would drop them silently.
+type queue struct {
+	sdk.SpanProcessor
+	exporter *exporter
+}
+
+// OnEnd implements sdk.SpanProcessor.
+func (q *queue) OnEnd(span sdk.ReadOnlySpan) {
+	if q.exporter.queued.Add(1) > maxQueued {
+		q.exporter.queued.Add(-1)
+		q.exporter.rec.dropped.Add(1)
+		return
+	}
+	q.SpanProcessor.OnEnd(span)
+}
+
+// exporter sends each batch to the current collector. The batch processor serializes its calls.
+type exporter struct {
+	rec     *Recorder
+	ctx     context.Context // of Run
+	queued  atomic.Int64
+	failing bool
+}
+
+// ExportSpans implements sdk.SpanExporter. It logs failures itself, because the SDK's error handler is global.
+func (e *exporter) ExportSpans(_ context.Context, spans []sdk.ReadOnlySpan) error {
+	defer e.queued.Add(-int64(len(spans)))
+	url := e.rec.collector.Load().URL
+	if url == "" || e.ctx.Err() != nil {
+		return nil
+	}
+	otlp, err := otlptracehttp.New(e.ctx,
+		otlptracehttp.WithEndpointURL(url+"/v1/traces"),
+		otlptracehttp.WithEncoding(otlptracehttp.EncodingJSON),
+		otlptracehttp.WithHTTPClient(&http.Client{Timeout: exportTimeout}),
+		otlptracehttp.WithRetry(otlptracehttp.RetryConfig{Enabled: false}),
+		// Override OTEL_EXPORTER_OTLP_*: the environment's credentials may be meant for another collector.
+		otlptracehttp.WithHeaders(nil), otlptracehttp.WithTLSClientConfig(nil),
+		otlptracehttp.WithCompression(otlptracehttp.NoCompression))
+	if err == nil {
+		err = errors.Join(otlp.ExportSpans(e.ctx, spans), otlp.Shutdown(e.ctx))
+	}
+	if err != nil {
+		e.rec.dropped.Add(int64(len(spans)))
+	}
+	switch {
+	case err != nil && !e.failing && e.ctx.Err() == nil:
+		e.rec.log.Warn("cannot export traces", "err", err)
+	case err == nil && e.failing:
+		e.rec.log.Info("trace export resumed")
+	}
+	e.failing = err != nil
+	return nil
+}
+
+// Shutdown implements sdk.SpanExporter. The exporter holds no resources between batches.
+func (*exporter) Shutdown(context.Context) error { return nil }

@@ -8,12 +8,47 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
 )
 
 const parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+
+const header = "Traceparent"
+
+// OTLP's JSON, as a collector reads it.
+type (
+	exported struct {
+		ResourceSpans []struct {
+			Resource   struct{ Attributes []keyValue }
+			ScopeSpans []struct{ Spans []span }
+		}
+	}
+	span struct {
+		TraceID, SpanID, Name string
+		ParentID              string `json:"parentSpanId"`
+		Start                 string `json:"startTimeUnixNano"`
+		End                   string `json:"endTimeUnixNano"`
+		Kind                  trace.SpanKind
+		Attributes            []keyValue
+		Status                status
+	}
+	keyValue struct {
+		Key   string
+		Value value
+	}
+	value  struct{ StringValue string }
+	status struct {
+		Code    int
+		Message string
+	}
+)
 
 func recorder(t *testing.T, status int) (*Recorder, chan exported) {
 	got := make(chan exported, 10)
@@ -28,8 +63,13 @@ func recorder(t *testing.T, status int) (*Recorder, chan exported) {
 	}))
 	t.Cleanup(collector.Close)
 	r := NewRecorder("n-a", "1.2.3", slog.New(slog.NewTextHandler(t.Output(), nil)))
-	r.every = 10 * time.Millisecond
+	r.interval = 10 * time.Millisecond
 	r.Send(Collector{URL: collector.URL, Percent: 100})
+	run(t, r)
+	return r, got
+}
+
+func run(t *testing.T, r *Recorder) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- r.Run(ctx) }()
@@ -39,14 +79,16 @@ func recorder(t *testing.T, status int) (*Recorder, chan exported) {
 			t.Error(err)
 		}
 	})
-	return r, got
+	for !r.running.Load() {
+		runtime.Gosched()
+	}
 }
 
 func TestATraceGoesOnInOtherNodesAndIsSent(t *testing.T) {
 	r, got := recorder(t, http.StatusOK)
 	other := httptest.NewServer(r.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, inner := Begin(r.Context(), Internal, "write")
-		inner.End(errors.New("disk full"))
+		_, inner := Start(r.Context(), "write")
+		End(inner, errors.New("disk full"))
 	})))
 	defer other.Close()
 	ctx, s := r.Request(t.Context(), http.Header{header: {parent}}, "request")
@@ -60,31 +102,32 @@ func TestATraceGoesOnInOtherNodesAndIsSent(t *testing.T) {
 		t.Fatal(err)
 	}
 	resp.Body.Close()
-	s.Set(Attr{"size", int64(7)}, Attr{"secure", true})
-	s.Name("s3 GetObject")
-	s.End(nil)
-	s.End(errors.New("again"))
+	s.SetAttributes(attribute.Int("size", 7), attribute.Bool("secure", true))
+	s.SetName("s3 GetObject")
+	End(s, nil)
+	End(s, errors.New("again"))
 
 	spans := map[string]span{}
 	for len(spans) < 4 {
 		x := <-got
-		if x.ResourceSpans[0].Resource.Attributes[0] != (attribute{"service.name", x.ResourceSpans[0].Resource.Attributes[0].Value}) {
+		if !slices.Contains(x.ResourceSpans[0].Resource.Attributes, keyValue{"service.name", value{"hive"}}) {
 			t.Errorf("%+v", x.ResourceSpans[0].Resource)
 		}
 		for _, s := range x.ResourceSpans[0].ScopeSpans[0].Spans {
 			name := s.Name
-			if s.Kind == Client {
+			if s.Kind == trace.SpanKindClient {
 				name = "client"
 			}
 			spans[name] = s
 		}
 	}
 	top, call, served, inner := spans["s3 GetObject"], spans["client"], spans["GET /shard/get"], spans["write"]
-	if top.ParentID != "b7ad6b7169203331" || call.ParentID != top.SpanID || served.ParentID != call.SpanID || inner.ParentID != served.SpanID {
+	if !strings.EqualFold(top.ParentID, "b7ad6b7169203331") || // OTLP's hex ids are case-insensitive
+		call.ParentID != top.SpanID || served.ParentID != call.SpanID || inner.ParentID != served.SpanID {
 		t.Errorf("the spans do not belong together: %+v", spans)
 	}
 	for name, s := range spans {
-		if s.TraceID != "0af7651916cd43dd8448eb211c80319c" || len(s.Start) != 19 || s.End < s.Start {
+		if !strings.EqualFold(s.TraceID, "0af7651916cd43dd8448eb211c80319c") || len(s.Start) != 19 || s.End < s.Start {
 			t.Errorf("%s: %+v", name, s)
 		}
 	}
@@ -95,13 +138,14 @@ func TestATraceGoesOnInOtherNodesAndIsSent(t *testing.T) {
 
 func TestOnlyWhatIsToBeTracedIs(t *testing.T) {
 	r := NewRecorder("n-a", "1.2.3", slog.New(slog.DiscardHandler))
+	run(t, r)
 	traced := func(head string) bool {
 		h := http.Header{}
 		if head != "" {
 			h.Set(header, head)
 		}
 		_, s := r.Request(t.Context(), h, "x")
-		return s.Traced()
+		return s.IsRecording()
 	}
 	if traced(parent) {
 		t.Error("traced without a collector")
@@ -116,17 +160,39 @@ func TestOnlyWhatIsToBeTracedIs(t *testing.T) {
 			t.Errorf("%q counts as a decision", bad)
 		}
 	}
-	if _, s := r.Continue(t.Context(), http.Header{}, "x"); s.Traced() {
-		t.Error("a request of another node is traced, which that one did not want")
+	r.Handler(http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
+		if ctx, s := Start(req.Context(), "x"); s.IsRecording() || ctx != req.Context() {
+			t.Error("a request that its sender did not sample is traced")
+		}
+	})).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil))
+}
+
+func TestTracingOffAllocatesNothing(t *testing.T) {
+	r, h := NewRecorder("n-a", "1.2.3", slog.New(slog.DiscardHandler)), http.Header{header: {parent}}
+	run(t, r)
+	allocations := testing.AllocsPerRun(100, func() {
+		ctx, outer := r.Request(t.Context(), h, "x")
+		_, inner := Start(ctx, "y")
+		End(inner, nil)
+		End(outer, nil)
+	})
+	if allocations != 0 {
+		t.Errorf("%v allocations", allocations)
 	}
-	ctx, s := Begin(t.Context(), Internal, "x")
-	s.Set(Attr{"a", "b"})
-	s.Name("y")
-	s.Step("z", time.Now(), time.Second)
-	s.Inject(http.Header{})
-	s.End(nil)
-	if ctx != t.Context() {
-		t.Error("a step of a request that is not traced changes the context")
+}
+
+func TestTheQueueIsBoundedWhileTheCollectorHangs(t *testing.T) {
+	collector := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-t.Context().Done() }))
+	t.Cleanup(collector.Close)
+	r := NewRecorder("n-a", "1.2.3", slog.New(slog.DiscardHandler))
+	r.Send(Collector{URL: collector.URL, Percent: 100})
+	run(t, r)
+	for range maxQueued + 100 {
+		_, s := r.Request(t.Context(), nil, "x")
+		s.End()
+	}
+	if n := r.Dropped(); n != 100 {
+		t.Errorf("%d spans dropped, want 100", n)
 	}
 }
 
@@ -134,7 +200,7 @@ func TestWhatTheCollectorDoesNotTakeIsCounted(t *testing.T) {
 	r, got := recorder(t, http.StatusServiceUnavailable)
 	for range 2 { // once the collector has the second request, the first has failed
 		_, s := r.Request(t.Context(), http.Header{}, "x")
-		s.End(nil)
+		End(s, nil)
 		<-got
 	}
 	if n := r.Dropped(); n == 0 {

@@ -76,8 +76,8 @@ func checkCoverage(t *testing.T, by *client) {
 			status = "4xx"
 		}
 		service, name, _ := strings.Cut(op, " ")
-		series := fmt.Sprintf("hive_api_requests_total{service=%q,operation=%q,status=%q}",
-			cmp.Or(signingNames[service], service), name, status)
+		series := fmt.Sprintf("hive_api_requests_total{operation=%q,service=%q,status=%q}",
+			name, cmp.Or(signingNames[service], service), status)
 		switch _, parsed := by.parsed.Load(outcome{op, expectedErrors[op]}); {
 		case !parsed:
 			missing = append(missing, op)
