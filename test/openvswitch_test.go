@@ -3,7 +3,6 @@
 package test
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,9 +11,6 @@ import (
 	"strings"
 	"testing"
 )
-
-// dataPlaneParts is how many processes share the tests of the data plane. They mostly wait for packets that must not arrive.
-const dataPlaneParts = 2
 
 // TestTheDataPlaneWithOpenVSwitch runs the tests of net/dataplane once more, with guests that Open vSwitch connects. It leaves out those that
 // have no guests or choose a driver themselves.
@@ -41,17 +37,9 @@ func TestTheDataPlaneWithOpenVSwitch(t *testing.T) {
 	if len(names) < 40 {
 		t.Fatalf("only %d tests: %v", len(names), names)
 	}
-	for part := range dataPlaneParts {
-		var own []string
-		for i := part; i < len(names); i += dataPlaneParts {
-			own = append(own, names[i])
-		}
-		t.Run(fmt.Sprint(part+1), func(t *testing.T) {
-			t.Parallel()
-			out, err := run("-test.v", "-test.timeout=25m", "-test.run=^("+strings.Join(own, "|")+")$")
-			if passed := strings.Count(out, "\n--- PASS: "); err != nil || passed != len(own) {
-				t.Errorf("%d of %d tests passed, %v:\n%s", passed, len(own), err, out)
-			}
-		})
+	// The tests mostly wait for packets that must not arrive.
+	out, err := run("-test.v", "-test.parallel=2", "-test.timeout=25m", "-test.run=^("+strings.Join(names, "|")+")$")
+	if passed := strings.Count(out, "\n--- PASS: "); err != nil || passed != len(names) {
+		t.Errorf("%d of %d tests passed, %v:\n%s", passed, len(names), err, out)
 	}
 }

@@ -15,6 +15,7 @@ import (
 )
 
 func TestNetworkACLsJudgeWhatCrossesTheBorderOfASubnet(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	account := w.Account(1)
 	near := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -79,6 +80,7 @@ func TestNetworkACLsJudgeWhatCrossesTheBorderOfASubnet(t *testing.T) {
 }
 
 func TestAGuestGetsTheDHCPOptionsOfItsVPC(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

@@ -128,6 +128,7 @@ func onlineGuest(t *testing.T, more ...func(*Config)) (w *nettest.World, n *node
 }
 
 func TestGuestsReachNeitherHostNorLANWithoutTheHostsFirewall(t *testing.T) {
+	t.Parallel()
 	w, n, x, lan := onlineGuest(t, func(c *Config) { c.Every = time.Hour }) // only the deletion triggers the repair
 	host := newInbox(t, n.from)
 	isolated := func(after string) {
@@ -151,6 +152,7 @@ func TestGuestsReachNeitherHostNorLANWithoutTheHostsFirewall(t *testing.T) {
 }
 
 func TestARepairDoesNotReconnectAFencedNode(t *testing.T) {
+	t.Parallel()
 	_, n, x, lan := onlineGuest(t)
 	repair := func(lease time.Duration) {
 		must(t, n.Lease(lease))
@@ -164,6 +166,7 @@ func TestARepairDoesNotReconnectAFencedNode(t *testing.T) {
 }
 
 func TestAnUplinkOfAnOlderVersionIsTakenOver(t *testing.T) {
+	t.Parallel()
 	w, n, x, lan := onlineGuest(t)
 	n.stop()
 	const uplink = vpc.HostLinks + "0001"
@@ -254,6 +257,7 @@ func eachUnderlay(t *testing.T, configure func(*Config), test func(*testing.T, t
 }
 
 func TestTunnelsTakePacketsOnlyFromMembersAtTheClusterAddress(t *testing.T) {
+	t.Parallel()
 	eachUnderlay(t, func(*Config) {}, func(t *testing.T, p tunnelPair) {
 		box, sender := newInbox(t, p.guests[1].ns), p.nodes[0].from
 		box.awaits("from a member", tunnelled(t, sender, p.prefix+"1", p.prefix+"2"))

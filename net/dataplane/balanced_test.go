@@ -186,6 +186,7 @@ func (b *balanced) shut(why string, address func(*guest) string, clients ...*gue
 }
 
 func TestTheSecurityGroupsOfALoadBalancerJudgeItsConnections(t *testing.T) {
+	t.Parallel()
 	const in, out, anywhere = false, true, "0.0.0.0/0"
 	b := newBalanced(t)
 	b.guard()

@@ -18,6 +18,7 @@ import (
 )
 
 func TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved(t *testing.T) {
+	t.Parallel()
 	b := newBalanced(t)
 	b.seenAs("", b.clients...)
 	b.set(fsm.PreserveClientIP, "false")
@@ -54,6 +55,7 @@ func TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved(t *testing.
 }
 
 func TestAClientOfAStickyGroupKeepsItsTarget(t *testing.T) {
+	t.Parallel()
 	b := newBalanced(t)
 	b.set(fsm.Stickiness, "true")
 	for _, from := range append(b.clients, b.internet) {
@@ -83,6 +85,7 @@ func TestAClientOfAStickyGroupKeepsItsTarget(t *testing.T) {
 }
 
 func TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo(t *testing.T) {
+	t.Parallel()
 	const second = "172.31.16.50"
 	b := newBalanced(t)
 	for policy, want := range map[string][2]int{"": {0, 0}, fsm.ZoneAffinity: {100, 100}, fsm.PartialZoneAffinity: {60, 99}} {
@@ -115,6 +118,7 @@ func TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo(t *testing
 
 // A client that only listens learns of the end, and so does its target.
 func TestBothEndsLearnThatAConnectionHasEnded(t *testing.T) {
+	t.Parallel()
 	b := newBalanced(t)
 	var l net.Listener
 	must(t, inside(b.targets[1].ns, func() (err error) {

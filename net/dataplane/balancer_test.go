@@ -46,6 +46,7 @@ func finds(w *nettest.World, group fsm.TargetGroup, g nettest.Guest, healthy boo
 }
 
 func TestALoadBalancerSpreadsConnectionsOverHealthyTargets(t *testing.T) {
+	t.Parallel()
 	const at = "172.31.0.50"
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
@@ -132,6 +133,7 @@ func TestALoadBalancerSpreadsConnectionsOverHealthyTargets(t *testing.T) {
 
 // The internet reaches targets on all nodes by the load balancer's public address, which moves when its node is lost.
 func TestTheWorldReachesTheTargetsOfALoadBalancer(t *testing.T) {
+	t.Parallel()
 	const public, at = "203.0.113.50", "172.31.0.50"
 	w := nettest.New(t, "n1", "n2", "n3")
 	w.Account(1)

@@ -114,6 +114,7 @@ func deletedRoutes(t *testing.T, ns netns.NsHandle) (end func() string) {
 }
 
 func TestARouterLearnsTheWayToPublicAddresses(t *testing.T) {
+	t.Parallel()
 	const public = "198.51.100.50"
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)

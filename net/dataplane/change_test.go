@@ -15,6 +15,7 @@ import (
 
 // TestAChangeOfRulesSendsTheDifferences goes through rulesets that differ in sets, elements, chains and rules.
 func TestAChangeOfRulesSendsTheDifferences(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	var guests []nettest.Guest
@@ -96,6 +97,7 @@ func TestAChangeOfRulesSendsTheDifferences(t *testing.T) {
 }
 
 func TestElementChangesAreTheDifference(t *testing.T) {
+	t.Parallel()
 	list := func(text string) (out []vpc.Element) {
 		for i := 0; i < len(text); i += 2 {
 			out = append(out, vpc.Element{Key: []string{text[i : i+1]}, Address: text[i+1 : i+2]})

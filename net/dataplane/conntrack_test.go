@@ -44,6 +44,7 @@ func trackedIn(t *testing.T, ns netns.NsHandle) int {
 }
 
 func TestGuestsGetAShareOfTheHostsConntrackTable(t *testing.T) {
+	t.Parallel()
 	const size = 4096
 	w, n, first, lan := onlineGuest(t, func(c *Config) { c.Conntrack = func() (vpc.Conntrack, error) { return size, nil } })
 	guests := []*guest{first}
@@ -86,6 +87,7 @@ func TestGuestsGetAShareOfTheHostsConntrackTable(t *testing.T) {
 }
 
 func TestFlowsBetweenNodesTakeFewEntriesOfTheHost(t *testing.T) {
+	t.Parallel()
 	eachUnderlay(t, func(*Config) {}, func(t *testing.T, p tunnelPair) {
 		host := p.nodes[0].from
 		command(t, host, "nft add table inet own { chain in { type filter hook input priority 0 ; ct state new ; } ; }")

@@ -18,10 +18,12 @@ import (
 )
 
 func TestThisHostCanDoIt(t *testing.T) {
+	t.Parallel()
 	must(t, Possible())
 }
 
 func TestAProcessThatMayNotIsTold(t *testing.T) {
+	t.Parallel()
 	done := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // never unlocked, so the unprivileged thread ends with the goroutine
@@ -45,6 +47,7 @@ func alone(t *testing.T, w *nettest.World) *node {
 }
 
 func TestAGuestGetsItsLeaseAndItsMetadata(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

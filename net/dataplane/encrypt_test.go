@@ -38,6 +38,7 @@ func spy(t *testing.T, host netns.NsHandle) {
 }
 
 func TestTunnelsBetweenNodesAreEncryptedOnRequest(t *testing.T) {
+	t.Parallel()
 	hosts := hostPair(t)
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
@@ -120,6 +121,7 @@ func TestTunnelsBetweenNodesAreEncryptedOnRequest(t *testing.T) {
 
 // A node that cannot set up WireGuard, because another program has its port, goes on with everything else.
 func TestANodeThatCannotEncryptKeepsItsNetworkUpToDate(t *testing.T) {
+	t.Parallel()
 	hosts := hostPair(t)
 	var taken net.PacketConn
 	must(t, inside(hosts[0], func() (err error) { taken, err = net.ListenPacket("udp4", ":5789"); return err }))

@@ -12,6 +12,7 @@ import (
 )
 
 func TestAnInterfaceEndpointLeadsToTheAPI(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	account := w.Account(1)
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

@@ -15,6 +15,7 @@ import (
 )
 
 func TestFlowLogsCountWhatPassesAndWhatIsRejected(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	account := w.Account(1)
 	client := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -108,6 +109,7 @@ func TestFlowLogsCountWhatPassesAndWhatIsRejected(t *testing.T) {
 }
 
 func TestFlowLogsCountIPv6(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	account := w.Account(1)
 	client := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

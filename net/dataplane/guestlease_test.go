@@ -13,6 +13,7 @@ import (
 )
 
 func TestOnlyGuestsWithALeaseOutlastThatOfTheirNode(t *testing.T) {
+	t.Parallel()
 	const public, fencedPublic = "203.0.113.50", "203.0.113.51"
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)

@@ -34,6 +34,7 @@ func (g *guest) inspects(on bool) {
 }
 
 func TestWhatComesInPassesTheInterfaceOfTheGatewaysRouteTable(t *testing.T) {
+	t.Parallel()
 	const public = "203.0.113.50"
 	w := nettest.New(t, "n1", "n2", "n3")
 	account := w.Account(1)
@@ -131,6 +132,7 @@ func TestWhatComesInPassesTheInterfaceOfTheGatewaysRouteTable(t *testing.T) {
 }
 
 func TestWhatComesInByPublicIPv6PassesTheInterfaceToo(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	account := w.Account(1)
 	w.PublicSix(1)

@@ -100,6 +100,7 @@ func (g *guest) reachesSix(other *guest) {
 }
 
 func TestGuestsLearnTheirIPv6AddressesAndReachEachOther(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	guests := []nettest.Guest{
@@ -127,6 +128,7 @@ func TestGuestsLearnTheirIPv6AddressesAndReachEachOther(t *testing.T) {
 }
 
 func TestGuestsResolveEachOtherByIPv6(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	guests := []nettest.Guest{{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}, {Account: 1, Node: "n2", Address: "172.31.0.6", Number: 2}}
@@ -147,6 +149,7 @@ func TestGuestsResolveEachOtherByIPv6(t *testing.T) {
 }
 
 func TestAVPCThatLosesIPv6HasItOffAgain(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

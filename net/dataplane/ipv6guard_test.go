@@ -69,6 +69,7 @@ func datagram(port uint16, text string) []byte {
 }
 
 func TestAGuestCannotSpeakForAnotherByIPv6(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	guests := []nettest.Guest{
@@ -132,6 +133,7 @@ func TestAGuestCannotSpeakForAnotherByIPv6(t *testing.T) {
 }
 
 func TestAGuestCannotBeARouterOrFillTheNeighbourTable(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	guests := []nettest.Guest{{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}, {Account: 1, Node: "n1", Address: "172.31.0.6", Number: 2}}

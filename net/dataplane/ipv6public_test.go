@@ -56,6 +56,7 @@ func permitSix(w *nettest.World, account int) {
 }
 
 func TestTheWorldReachesAnInstanceByItsPublicIPv6Address(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	for n := 1; n <= 2; n++ {
 		w.Account(n)
@@ -186,6 +187,7 @@ func sixSettings(t *testing.T, n *node) string {
 }
 
 func TestAPublicIPv6AddressMovesWithItsInstance(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	w.PublicSix(1)

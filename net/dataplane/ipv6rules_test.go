@@ -14,6 +14,7 @@ import (
 )
 
 func TestRulesJudgeIPv6AsTheySay(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	account := w.Account(1)
 	near := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -119,6 +120,7 @@ func (g *guest) ping(address string) error {
 }
 
 func TestPeeredVPCsReachEachOtherByIPv6(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	var guests []nettest.Guest
 	for n := 1; n <= 3; n++ {

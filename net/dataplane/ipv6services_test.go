@@ -38,6 +38,7 @@ func (g *guest) resolveSix(name string) (out []string, err error) {
 }
 
 func TestTheMetadataServiceAnswersByIPv6WhereItIsEnabled(t *testing.T) {
+	t.Parallel()
 	const url, token = "http://[fd00:ec2::254]/latest/", "X-aws-ec2-metadata-token"
 	w := nettest.New(t, "n1")
 	w.Account(1)
@@ -82,6 +83,7 @@ func TestTheMetadataServiceAnswersByIPv6WhereItIsEnabled(t *testing.T) {
 }
 
 func TestGuestsReachTheAPIAndItsEndpointsByIPv6(t *testing.T) {
+	t.Parallel()
 	const at = "fd00:0:1::77"
 	w := nettest.New(t, "n1")
 	account := w.Account(1)

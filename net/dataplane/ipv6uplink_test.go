@@ -36,6 +36,7 @@ func sixNeighbourhood(t *testing.T, node netns.NsHandle) netns.NsHandle {
 }
 
 func TestGuestsReachTheInternetByIPv6AndNothingElseOutside(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
 	b := nettest.Guest{Account: 2, Node: "n1", Address: "172.31.0.5", Number: 2}
@@ -116,6 +117,7 @@ func TestGuestsReachTheInternetByIPv6AndNothingElseOutside(t *testing.T) {
 }
 
 func TestWithoutAnIPv6AddressOfTheHostNothingLeaves(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	w.Six(1)

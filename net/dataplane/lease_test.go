@@ -17,6 +17,7 @@ import (
 
 // The kernel itself has to end the traffic of a node that does not renew its lease, at the time that was agreed.
 func TestNothingPassesWithoutALease(t *testing.T) {
+	t.Parallel()
 	const public = "203.0.113.50"
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
@@ -78,6 +79,7 @@ func TestNothingPassesWithoutALease(t *testing.T) {
 
 // A node without a lease holds up no other cluster on its host, whose nodes have the same names, and no later node that has its port.
 func TestANodeWithoutALeaseIsInNobodysWay(t *testing.T) {
+	t.Parallel()
 	ns, tags := newNamespace(t), []string{randomTag(t), randomTag(t), randomTag(t), randomTag(t), randomTag(t)}
 	clearAllAtEnd(t, ns, tags...)
 	cluster := func(port uint16, tags []string) (nodes [2]*node, guests [2]*guest) {

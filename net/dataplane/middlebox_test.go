@@ -50,6 +50,7 @@ func (g *guest) passes(what string, box nettest.Guest, want bool) {
 }
 
 func TestRoutesLeadToMiddleboxesOnEachNode(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	near := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -93,6 +94,7 @@ func TestRoutesLeadToMiddleboxesOnEachNode(t *testing.T) {
 }
 
 func TestIPv6RoutesLeadToMiddleboxesOnEachNode(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	near := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -129,6 +131,7 @@ func TestIPv6RoutesLeadToMiddleboxesOnEachNode(t *testing.T) {
 }
 
 func TestServicesKnowTheirClientsAlsoWithoutTheCheck(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

@@ -37,6 +37,7 @@ func (g *guest) replug(tap *os.File) {
 
 // A guest keeps its connections when it goes on on another node: those that it has opened, and those that others have opened.
 func TestConnectionsSurviveAMove(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	moves := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -82,6 +83,7 @@ func echo(t *testing.T, conn net.Conn) {
 }
 
 func TestATapWhoseGuestDoesNotComeGoes(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

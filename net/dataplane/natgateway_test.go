@@ -79,6 +79,7 @@ func says(t *testing.T, from *guest, to, want string) {
 }
 
 func TestPrivateSubnetsReachOutByANATGatewayThatSurvivesItsNode(t *testing.T) {
+	t.Parallel()
 	const public, second, inner = "203.0.113.50", "203.0.113.51", "172.31.0.77"
 	w := nettest.New(t, "n1", "n2", "n3")
 	account := w.Account(1)

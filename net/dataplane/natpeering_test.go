@@ -32,6 +32,7 @@ func (w peers) privateNAT(n int, address string, routes ...string) {
 }
 
 func TestAPrivateNATGatewayReachesPeers(t *testing.T) {
+	t.Parallel()
 	w := peers{nettest.New(t, "n1", "n2", "n3"), t}
 	w.account(1, 1)
 	w.account(2, 2)
@@ -78,6 +79,7 @@ func TestAPrivateNATGatewayReachesPeers(t *testing.T) {
 }
 
 func TestANATGatewayFollowsTheRoutesOfItsSubnetToInterfaces(t *testing.T) {
+	t.Parallel()
 	const inner = "10.1.1.77"
 	w := peers{nettest.New(t, "n1", "n2", "n3"), t}
 	w.account(1, 1)

@@ -79,6 +79,7 @@ func (w peers) try(when string, from, to *guest, want bool) {
 }
 
 func TestPeeredVPCsReachEachOtherAsTheirRoutesAndRulesAllow(t *testing.T) {
+	t.Parallel()
 	w := peers{nettest.New(t, "n1", "n2"), t}
 	for n, second := range map[int]int{1: 1, 2: 2, 3: 3, 4: 2} { // the last one has the range of the second
 		w.account(n, second)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestANodeAnswersOnTheInterfaceOfThePoolOnly(t *testing.T) {
+	t.Parallel()
 	const public, other = "198.51.100.5", "203.0.113.50"
 	w := nettest.New(t, "n1")
 	w.Account(1)

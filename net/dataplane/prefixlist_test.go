@@ -11,6 +11,7 @@ import (
 )
 
 func TestARuleWithAPrefixListPermitsItsRanges(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	account := w.Account(1)
 	low := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

@@ -40,6 +40,7 @@ func permit(w *nettest.World, account int) {
 }
 
 func TestTheWorldReachesAnInstanceByItsPublicAddress(t *testing.T) {
+	t.Parallel()
 	const public, other = "203.0.113.50", "203.0.113.51"
 	w := nettest.New(t, "n1")
 	server := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -107,6 +108,7 @@ func TestTheWorldReachesAnInstanceByItsPublicAddress(t *testing.T) {
 }
 
 func TestANodeThatIsBehindClaimsNoFurtherAddress(t *testing.T) {
+	t.Parallel()
 	const public, other = "203.0.113.50", "203.0.113.51"
 	w := nettest.New(t, "n1")
 	w.Account(1)
@@ -142,6 +144,7 @@ func TestANodeThatIsBehindClaimsNoFurtherAddress(t *testing.T) {
 }
 
 func TestAPublicAddressStaysWhileItsVPCCannotBeSetUpAgain(t *testing.T) {
+	t.Parallel()
 	const public = "203.0.113.50"
 	w := nettest.New(t, "n1")
 	w.Account(1)

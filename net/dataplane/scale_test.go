@@ -20,6 +20,7 @@ import (
 
 // TestALargeVPC uses more instances than fit into one netlink message, on this node and on others.
 func TestALargeVPC(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	var guests []nettest.Guest

@@ -29,6 +29,7 @@ func (g *guest) resolve(server, name string) ([]string, error) {
 }
 
 func TestGuestsResolveEachOther(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -62,6 +63,7 @@ func (g *guest) tellsTime(address string) {
 }
 
 func TestGuestsLearnTheTime(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -78,6 +80,7 @@ func TestGuestsLearnTheTime(t *testing.T) {
 // The TTL of the answer to a PUT is the hop limit of the instance's metadata options. One hop is not enough to reach
 // the container.
 func TestATokenDoesNotCrossMoreHopsThanItMay(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	guests := make([]nettest.Guest, 2)
@@ -151,6 +154,7 @@ func (g *guest) token() error {
 }
 
 func TestAGuestIsRememberedByItsOwnNameOnly(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -187,6 +191,7 @@ func TestAGuestIsRememberedByItsOwnNameOnly(t *testing.T) {
 }
 
 func TestATapIsForOneProcess(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -200,6 +205,7 @@ func TestATapIsForOneProcess(t *testing.T) {
 }
 
 func TestAWrongTagIsRefused(t *testing.T) {
+	t.Parallel()
 	for _, tag := range []string{"", "short", "UPPER123", "../../..", "123456789"} {
 		if _, err := New(Config{Tag: tag}); !errors.Is(err, ErrConfig) {
 			t.Errorf("%q: %v", tag, err)
@@ -208,6 +214,7 @@ func TestAWrongTagIsRefused(t *testing.T) {
 }
 
 func TestAGuestReachesTheAPIAndIsKnownByItsVPC(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	w.Account(2)
@@ -246,6 +253,7 @@ func TestAGuestReachesTheAPIAndIsKnownByItsVPC(t *testing.T) {
 }
 
 func TestAGuestCannotTakeAllConnections(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

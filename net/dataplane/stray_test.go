@@ -15,6 +15,7 @@ import (
 )
 
 func TestWhatAnEarlierProcessLeftGoes(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -51,6 +52,7 @@ func TestWhatAnEarlierProcessLeftGoes(t *testing.T) {
 }
 
 func TestATunnelFollowsItsEnds(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	guests := []nettest.Guest{{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}, {Account: 1, Node: "n2", Address: "172.31.0.6", Number: 2}}

@@ -138,8 +138,9 @@ func openTapLike(name string, other *os.File) (*os.File, error) {
 	return openTap(name, req.Uint16()&(tapFlags))
 }
 
-// withOpenVSwitch has it connect the guests of this test in any case.
+// withOpenVSwitch has it connect the guests of this test in any case. The test must not be parallel.
 func withOpenVSwitch(t testing.TB) {
+	t.Setenv(switchedVariable, "1") // panics in a parallel test
 	was := switched
 	switched = true
 	t.Cleanup(func() { switched = was })
@@ -391,6 +392,7 @@ func TestWhatOthersChangeInTheSwitchIsMended(t *testing.T) {
 }
 
 func TestOpenVSwitchIsMissedByName(t *testing.T) {
+	t.Parallel()
 	if err := (OpenVSwitch{Dir: t.TempDir()}).Present(); !errors.Is(err, ovs.ErrAbsent) || !strings.Contains(err.Error(), "openvswitch-switch") {
 		t.Errorf("in an empty directory: %v", err)
 	}

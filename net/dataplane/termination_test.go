@@ -82,6 +82,7 @@ func (b *balanced) ended(when string, calls []call, target *guest) {
 }
 
 func TestConnectionsEndWithTheirTargetIfTheGroupSaysSo(t *testing.T) {
+	t.Parallel()
 	b := newBalanced(t)
 	near, far := b.targets[0], b.targets[1]
 	everybody := append(slices.Clone(b.clients), b.internet)

@@ -14,6 +14,7 @@ import (
 
 // TestTracesSayWhatPacketsDo compares vpc.Trace with real packets between all pairs of guests and the internet, after each change.
 func TestTracesSayWhatPacketsDo(t *testing.T) {
+	t.Parallel()
 	const public = "203.0.113.50"
 	w := peers{nettest.New(t, "n1", "n2"), t}
 	account := w.Account(1)

@@ -29,6 +29,7 @@ func ready(t *testing.T, n *node, g nettest.Guest) *guest {
 }
 
 func TestGuestsOfOneNodeReachEachOther(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -72,6 +73,7 @@ func (n *node) in(id fsm.VPCID, line string) (string, error) {
 }
 
 func TestEqualRangesOfTwoVPCsDoNotMeet(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	w.Account(2)
@@ -138,6 +140,7 @@ func pair(t *testing.T, w *nettest.World, one, two netns.NsHandle, underlay map[
 }
 
 func TestGuestsOfTwoNodesReachEachOther(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	w.Account(2)
@@ -162,6 +165,7 @@ func TestGuestsOfTwoNodesReachEachOther(t *testing.T) {
 }
 
 func TestNodesMayReachEachOtherByIPv6(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	guests := []nettest.Guest{{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}, {Account: 1, Node: "n2", Address: "172.31.0.6", Number: 2}}
@@ -199,6 +203,7 @@ func largeBy(t *testing.T, network string, from, to *guest) {
 }
 
 func TestNodesOfOneHostShareItsNetwork(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	guests := []nettest.Guest{{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}, {Account: 1, Node: "n2", Address: "172.31.16.6", Number: 2}}
@@ -215,6 +220,7 @@ func TestNodesOfOneHostShareItsNetwork(t *testing.T) {
 }
 
 func TestAGuestCannotSpeakForAnother(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -276,6 +282,7 @@ func TestAGuestCannotSpeakForAnother(t *testing.T) {
 }
 
 func TestWhatOthersBreakIsMended(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -329,6 +336,7 @@ func TestWhatOthersBreakIsMended(t *testing.T) {
 }
 
 func TestATapThatIsDeletedComesBack(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -349,6 +357,7 @@ func TestATapThatIsDeletedComesBack(t *testing.T) {
 }
 
 func TestANameThatIsDeletedComesBackToTheSameNamespace(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -373,6 +382,7 @@ func TestANameThatIsDeletedComesBackToTheSameNamespace(t *testing.T) {
 }
 
 func TestGuestsGoOnWhileTheDaemonStartsAgain(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	guests := []nettest.Guest{
@@ -433,6 +443,7 @@ func TestGuestsGoOnWhileTheDaemonStartsAgain(t *testing.T) {
 }
 
 func TestANamespaceGoesWithItsLastInstance(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
@@ -459,6 +470,7 @@ func TestANamespaceGoesWithItsLastInstance(t *testing.T) {
 }
 
 func TestAnInstanceThatIsNotHereIsRefused(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	w.Account(1)
 	g := nettest.Guest{Account: 1, Node: "n2", Address: "172.31.0.5", Number: 1}

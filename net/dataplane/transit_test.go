@@ -16,6 +16,7 @@ func alwaysEncrypt(c *Config) {
 
 // Gossip never says that a node encrypts here, as after the restart of a daemon.
 func TestNothingUnencryptedLeavesOrArrives(t *testing.T) {
+	t.Parallel()
 	eachUnderlay(t, alwaysEncrypt, func(t *testing.T, p tunnelPair) {
 		one, two := p.nodes[0], p.nodes[1]
 		box, send := newInbox(t, p.guests[1].ns), p.guests[0].to(p.guests[1].Address)
@@ -49,6 +50,7 @@ func TestNothingUnencryptedLeavesOrArrives(t *testing.T) {
 }
 
 func TestEncryptedTunnelsNeedALease(t *testing.T) {
+	t.Parallel()
 	eachUnderlay(t, alwaysEncrypt, func(t *testing.T, p tunnelPair) {
 		one, a, b := p.nodes[0], p.guests[0], p.guests[1]
 		near, far := newInbox(t, a.ns), newInbox(t, b.ns)

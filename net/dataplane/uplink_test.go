@@ -44,6 +44,7 @@ func neighbourhood(t *testing.T, node netns.NsHandle) netns.NsHandle {
 }
 
 func TestGuestsReachTheInternetAndNothingElseOutside(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	a := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}
 	b := nettest.Guest{Account: 2, Node: "n1", Address: "172.31.0.5", Number: 2} // the same address in another VPC
@@ -117,6 +118,7 @@ func TestGuestsReachTheInternetAndNothingElseOutside(t *testing.T) {
 }
 
 func TestAnOpenConnectionOutsideOutlivesTheDaemon(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1")
 	w.Account(1)
 	w.Online(1)
@@ -142,6 +144,7 @@ func TestAnOpenConnectionOutsideOutlivesTheDaemon(t *testing.T) {
 }
 
 func TestSecurityGroupsPermitWhatTheirRulesSay(t *testing.T) {
+	t.Parallel()
 	w := nettest.New(t, "n1", "n2")
 	account := w.Account(1)
 	near := nettest.Guest{Account: 1, Node: "n1", Address: "172.31.0.5", Number: 1}

@@ -60,10 +60,13 @@ func plan(ctx context.Context, race string) ([]stage, error) {
 			stages = append(stages, s)
 		}
 	}
-	// More packages run at once than there are CPUs, because the tests of some mostly wait.
-	add(stage{name: "units", limit: 20 * time.Minute}, plain, fmt.Sprint("-p=", runtime.NumCPU()+2))
+	// More packages and tests run at once than there are CPUs, because many mostly wait.
+	add(stage{name: "units", limit: 20 * time.Minute}, plain, fmt.Sprint("-p=", runtime.NumCPU()+1),
+		fmt.Sprint("-parallel=", 2*runtime.NumCPU()))
 	add(stage{name: "units, race detector", limit: 30 * time.Minute, race: true}, raced,
 		fmt.Sprint("-p=", runtime.NumCPU()+1))
+	stages = append(stages, stage{name: "units without assembly", limit: 5 * time.Minute,
+		args: []string{"-tags=purego", "./internal/fastaes", "./s3/multimd5"}})
 	add(stage{name: "whole system", limit: 45 * time.Minute, race: race == "all"}, system,
 		"-count=1", fmt.Sprint("-parallel=", clusters))
 	return stages, nil
