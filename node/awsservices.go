@@ -145,7 +145,9 @@ func (p platform) bucketSizes(ctx context.Context, report func(string, string, i
 }
 
 // awsServices builds the services of a running node.
-func (n *Node) awsServices(objects *s3.Service, jobs *batch.Service, compute *ec2.Service, volumes *ebs.Manager) []Service {
+func (n *Node) awsServices(
+	objects *s3.Service, jobs *batch.Service, compute *ec2.Service, volumes *ebs.Manager,
+) []Service {
 	return platform{
 		env: service.Env{
 			Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Leads: n.control.IsLeader,
@@ -160,7 +162,9 @@ func (n *Node) awsServices(objects *s3.Service, jobs *batch.Service, compute *ec
 
 // Services lists the AWS services without a node, for their descriptions. Their handlers must not be called.
 func Services(extra ...func(service.Env) Service) []awsd.Service {
-	p := platform{who: &identity{users: iam.New(iam.Config{})}, objects: s3.New(s3.Config{}), compute: ec2.New(ec2.Config{})}
+	p := platform{
+		who: &identity{users: iam.New(iam.Config{})}, objects: s3.New(s3.Config{}), compute: ec2.New(ec2.Config{}),
+	}
 	p.imports = vmimport.New(p.compute.Core, vmimport.Config{})
 	return endpoints(p.services(extra))
 }

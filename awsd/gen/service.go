@@ -113,7 +113,8 @@ func addLists(files map[string][]byte, tables []*table) (err error) {
 		s := t.service
 		fmt.Fprintf(&index, "{%q, %q, %q},\n", s.name, s.signs, s.protocol)
 		fmt.Fprintf(&imports, "%q\n", "github.com/aws/aws-sdk-go-v2/service/"+s.sdk)
-		fmt.Fprintf(&clients, "%q: {\ntitle: %q, name: %q,\nsdk: sdkOf(%s.NewFromConfig),\n", s.scenario, s.title, s.cli, s.sdk)
+		fmt.Fprintf(&clients, "%q: {\ntitle: %q, name: %q,\nsdk: sdkOf(%s.NewFromConfig),\n",
+			s.scenario, s.title, s.cli, s.sdk)
 		if s.wire == "true" {
 			fmt.Fprintf(&clients, "version: %q, namespace: %q,\n", t.model.service.Version, s.namespace)
 		}

@@ -143,7 +143,8 @@ func (c *Controller) absences(v *fsm.View) (out []fsm.Command, next time.Duratio
 
 // servesGuests reports whether instances run on a node, or reach a volume through it.
 func servesGuests(v *fsm.View, node fsm.NodeID) bool {
-	return slices.ContainsFunc(instancesOn(v, node), func(i fsm.Instance) bool { return i.Runs() }) || len(sharedBy(v, node)) > 0
+	return slices.ContainsFunc(instancesOn(v, node), func(i fsm.Instance) bool { return i.Runs() }) ||
+		len(sharedBy(v, node)) > 0
 }
 
 // sharedBy returns the multi-attach volumes that a node owns and that guests use.
@@ -181,7 +182,8 @@ func (c *Controller) trackAbsences(v *fsm.View, now time.Time) (expired []absent
 		}
 	}
 	for node := range fsm.Instances.Values(v, fsm.ByNode) {
-		if id := fsm.NodeID(node); !fsm.Members.Has(v, id) && !there[id].Absent { // the others have refused it since it was removed
+		// the others have refused it since it was removed
+		if id := fsm.NodeID(node); !fsm.Members.Has(v, id) && !there[id].Absent {
 			there[id] = fsm.HostLease{Node: id}
 		}
 	}
@@ -259,10 +261,12 @@ func (c *Controller) restartAll(ctx context.Context, from absent) error {
 			err = errors.Join(err, fmt.Errorf("%s: %w", i.ID, e))
 		case to != "":
 			delete(c.stuck, i.ID)
-			c.Log.InfoContext(ctx, "restarting an instance of a lost node on another node", "instance", i.ID, "from", from.Node, "to", to)
+			c.Log.InfoContext(ctx, "restarting an instance of a lost node on another node", "instance", i.ID, "from",
+				from.Node, "to", to)
 		case why != "" && why != c.stuck[i.ID]:
 			c.stuck[i.ID] = why
-			c.Log.WarnContext(ctx, "cannot restart an instance of a lost node on another node yet", "instance", i.ID, "node", from.Node, "why", why)
+			c.Log.WarnContext(ctx, "cannot restart an instance of a lost node on another node yet", "instance", i.ID, "node",
+				from.Node, "why", why)
 		}
 	}
 	return err
@@ -283,7 +287,8 @@ func (c *Controller) restart(ctx context.Context, i fsm.Instance, from absent) (
 		}
 		to = chosen[0].ID
 		return &fsm.RescueInstance{
-			ID: now.ID, Boot: now.Boot, From: from.Node, Absence: from.Rev, Node: to, Capacity: scheduler.Capacities(chosen), Now: c.Now(),
+			ID: now.ID, Boot: now.Boot, From: from.Node, Absence: from.Rev, Node: to, Capacity: scheduler.Capacities(chosen),
+			Now: c.Now(),
 		}, nil
 	}, fsm.ErrLimit)
 	if errors.Is(err, fsm.ErrInvalid) { // it was stopped meanwhile
@@ -317,7 +322,9 @@ func (c *Controller) completions(v *fsm.View, lost []absent) (out []fsm.Command)
 }
 
 func (c *Controller) completionsOn(v *fsm.View, node string, fenced func(fsm.InstanceID) bool) (out []fsm.Command) {
-	failed := &fsm.Reason{Code: "Server.InternalError", Message: "Server.InternalError: the host was lost before the instance started"}
+	failed := &fsm.Reason{
+		Code: "Server.InternalError", Message: "Server.InternalError: the host was lost before the instance started",
+	}
 	for _, i := range fsm.Instances.By(v, fsm.ByNode, node) {
 		if !i.Runs() || !fenced(i.ID) {
 			continue

@@ -65,7 +65,9 @@ func (c Cluster) MembersFor(v *fsm.View, nics []fsm.InterfaceID) []Node {
 // Reschedule chooses a node for an existing instance, except those in without. The result is empty if none fits.
 func (c Cluster) Reschedule(v *fsm.View, i fsm.Instance, without ...fsm.NodeID) []Placement {
 	used := func(id fsm.NodeID) fsm.NodeUse { return fsm.UseOf(v, id) }
-	nodes := slices.DeleteFunc(c.MembersFor(v, InterfaceIDs(fsm.InterfacesOf(v, i.ID))), func(n Node) bool { return slices.Contains(without, n.ID) })
+	nodes := slices.DeleteFunc(c.MembersFor(v, InterfaceIDs(fsm.InterfacesOf(v, i.ID))), func(n Node) bool {
+		return slices.Contains(without, n.ID)
+	})
 	want := RequestFor(v, i)
 	want.Zones, want.Group = []string{i.Zone}, GroupOf(v, i.PlacementGroup, i.Partition, i.ID)
 	if !i.Runs() { // a running instance keeps its reservation

@@ -53,7 +53,8 @@ func (c Cluster) infeasible(v *fsm.View, i fsm.Instance, m fsm.Member, n Node, o
 	case n.NoGuests != "":
 		return "cannot run instances: " + n.NoGuests
 	case !n.Supports(i.Arch):
-		return fmt.Sprintf("cannot run %s instances (hive config emulate=%s on that node enables slow emulation)", i.Arch, i.Arch)
+		return fmt.Sprintf("cannot run %s instances (hive config emulate=%s on that node enables slow emulation)",
+			i.Arch, i.Arch)
 	case lacks != "":
 		return lacks
 	case only != "" && only != m.ID:

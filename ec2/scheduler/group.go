@@ -38,7 +38,8 @@ func GroupOf(v *fsm.View, id fsm.PlacementGroupID, partition int, self fsm.Insta
 
 // permits reports whether an instance of a partition may join those on a node.
 func (c *Group) permits(there occupancy, partition int) bool {
-	return there.count == 0 || c.Strategy == fsm.PlaceCluster || c.Strategy == fsm.PlacePartition && there.partition == partition
+	return there.count == 0 || c.Strategy == fsm.PlaceCluster ||
+		c.Strategy == fsm.PlacePartition && there.partition == partition
 }
 
 // PartitionOrder returns the permitted partitions, the emptiest first, or only 0 if the group has none.
@@ -86,7 +87,8 @@ func (c *Group) conflict(node fsm.NodeID) string {
 	case c.permits(there, c.partition):
 		return ""
 	case c.Strategy == fsm.PlacePartition:
-		return fmt.Sprintf("hosts partition %d of the placement group %s, but the instance belongs to partition %d", there.partition, c.Name, c.partition)
+		return fmt.Sprintf("hosts partition %d of the placement group %s, but the instance belongs to partition %d",
+			there.partition, c.Name, c.partition)
 	}
 	return fmt.Sprintf("hosts %s, and the placement group %s requires separate nodes", there.one, c.Name)
 }

@@ -37,7 +37,8 @@ func ReservationsFor(v *fsm.View, i fsm.Instance) (out Reservations) {
 		return out
 	}
 	for _, x := range fsm.CapacityReservations.By(v, fsm.ByAccount, string(i.Account)) {
-		fits := x.State == fsm.ReservationActive && x.Type == i.Type && x.VCPUs == i.VCPUs && x.Memory == i.Memory && (i.Zone == "" || x.Zone == i.Zone)
+		fits := x.State == fsm.ReservationActive && x.Type == i.Type && x.VCPUs == i.VCPUs && x.Memory == i.Memory &&
+			(i.Zone == "" || x.Zone == i.Zone)
 		if !fits || i.CapacityTarget == "" && x.Targeted || i.CapacityTarget != "" && i.CapacityTarget != x.ID {
 			continue
 		}

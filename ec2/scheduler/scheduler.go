@@ -77,9 +77,12 @@ func placeIn(candidates []candidate, want Request, n int) []Placement {
 func feasible(nodes []Node, used func(fsm.NodeID) fsm.NodeUse, want Request) []candidate {
 	out := make([]candidate, 0, len(nodes))
 	for i := range nodes {
-		if node := &nodes[i]; node.Schedulable() && node.Supports(want.Arch) && node.Lacks(want) == "" && slices.Contains(want.Zones, node.Zone) {
+		if node := &nodes[i]; node.Schedulable() && node.Supports(want.Arch) && node.Lacks(want) == "" &&
+			slices.Contains(want.Zones, node.Zone) {
 			u := used(node.ID)
-			out = append(out, candidate{Node: node, gpus: want.gpus.left(*node), vcpus: node.VCPUs - u.VCPUs, memory: node.MemoryMiB - u.Memory})
+			out = append(out, candidate{
+				Node: node, gpus: want.gpus.left(*node), vcpus: node.VCPUs - u.VCPUs, memory: node.MemoryMiB - u.Memory,
+			})
 		}
 	}
 	return out
@@ -96,7 +99,8 @@ func bestCandidate(candidates []candidate, want *Request) (best, partition int) 
 		best := -1
 		for i := range candidates {
 			r := &candidates[i]
-			if want.fits(r) && want.Group.permits(want.Group.on[r.ID], partition) && (best < 0 || want.better(r, &candidates[best])) {
+			if want.fits(r) && want.Group.permits(want.Group.on[r.ID], partition) &&
+				(best < 0 || want.better(r, &candidates[best])) {
 				best = i
 			}
 		}
@@ -109,7 +113,8 @@ func bestCandidate(candidates []candidate, want *Request) (best, partition int) 
 
 // fits reports whether a node has free or reserved capacity.
 func (d *Request) fits(r *candidate) bool {
-	return d.Reservations.on(r.ID) >= 0 || !d.Reservations.Only && r.vcpus >= d.VCPUs && r.memory >= d.Memory && r.gpus >= d.gpus.count
+	return d.Reservations.on(r.ID) >= 0 || !d.Reservations.Only && r.vcpus >= d.VCPUs && r.memory >= d.Memory &&
+		r.gpus >= d.gpus.count
 }
 
 // better reports whether a ranks above b. Reserved capacity comes first.

@@ -32,8 +32,11 @@ const exportFinishing = "finishing"
 func exportKey(t fsm.ExportTask) string { return t.Prefix + t.ID + "." + strings.ToLower(t.Format) }
 
 // ExportImage starts to export an image's root disk to a bucket.
-func (m *Manager) ExportImage(ctx context.Context, c *principal.Caller, in *ec2.ExportImageInput) (*ec2.ExportImageOutput, error) {
-	if err := base.Constants(nil).Supports(in, "ClientToken", "Description", "DiskImageFormat", "ImageId", "RoleName", "S3ExportLocation", "TagSpecifications"); err != nil {
+func (m *Manager) ExportImage(
+	ctx context.Context, c *principal.Caller, in *ec2.ExportImageInput,
+) (*ec2.ExportImageOutput, error) {
+	if err := base.Constants(nil).Supports(in, "ClientToken", "Description", "DiskImageFormat", "ImageId", "RoleName",
+		"S3ExportLocation", "TagSpecifications"); err != nil {
 		return nil, err
 	}
 	image, err := base.RequiredID("ami", "imageId", in.ImageId)
@@ -53,8 +56,10 @@ func (m *Manager) ExportImage(ctx context.Context, c *principal.Caller, in *ec2.
 	}
 	to := in.S3ExportLocation
 	task := fsm.ExportTask{
-		Account: base.Account(c), Image: fsm.ImageID(image), Node: m.cfg.Node, Status: exportActive, Message: "validating", Format: string(in.DiskImageFormat),
-		Bucket: aws.ToString(to.S3Bucket), Prefix: aws.ToString(to.S3Prefix), Description: aws.ToString(in.Description), Created: m.Now(),
+		Account: base.Account(c), Image: fsm.ImageID(image), Node: m.cfg.Node, Status: exportActive, Message: "validating",
+		Format: string(in.DiskImageFormat),
+		Bucket: aws.ToString(to.S3Bucket), Prefix: aws.ToString(to.S3Prefix), Description: aws.ToString(in.Description),
+		Created: m.Now(),
 	}
 	if task.ID, err = m.NewID(exportTask); err != nil {
 		return nil, err
@@ -66,13 +71,17 @@ func (m *Manager) ExportImage(ctx context.Context, c *principal.Caller, in *ec2.
 	m.Changed(ctx, c, "export started", "task", row.ID, "image", row.Image, "bucket", row.Bucket)
 	t := exportOut(row)
 	return &ec2.ExportImageOutput{
-		Description: t.Description, DiskImageFormat: types.DiskImageFormat(row.Format), ExportImageTaskId: t.ExportImageTaskId, ImageId: t.ImageId, Progress: t.Progress,
-		RoleName: in.RoleName, S3ExportLocation: t.S3ExportLocation, Status: t.Status, StatusMessage: t.StatusMessage, Tags: t.Tags,
+		Description: t.Description, DiskImageFormat: types.DiskImageFormat(row.Format),
+		ExportImageTaskId: t.ExportImageTaskId, ImageId: t.ImageId, Progress: t.Progress,
+		RoleName: in.RoleName, S3ExportLocation: t.S3ExportLocation, Status: t.Status, StatusMessage: t.StatusMessage,
+		Tags: t.Tags,
 	}, nil
 }
 
 // startExport records an export. A used client token returns its export, even if the bucket was deleted since.
-func (m *Manager) startExport(ctx context.Context, c *principal.Caller, task fsm.ExportTask, tags []fsm.Tag, once *fsm.ClientToken, dry *bool) (row exportRow, err error) {
+func (m *Manager) startExport(
+	ctx context.Context, c *principal.Caller, task fsm.ExportTask, tags []fsm.Tag, once *fsm.ClientToken, dry *bool,
+) (row exportRow, err error) {
 	bucket := m.checkBucket(ctx, c, task)
 	err = m.Decide(ctx, dry, func(d *fsm.Draft) error {
 		made, err := m.Steps.Made(d.View(), once)
@@ -108,7 +117,8 @@ func (m *Manager) checkBucket(ctx context.Context, c *principal.Caller, task fsm
 	return err
 }
 
-// exportable refuses what AWS refuses to export: images of other accounts, encrypted ones, and a second export of an image at a time.
+// exportable refuses what AWS refuses to export: images of other accounts, encrypted ones, and a second export of an
+// image at a time.
 func exportable(d *fsm.Draft, task fsm.ExportTask) error {
 	x, err := base.OwnImage(d.View(), task.Account, task.Image)
 	if err != nil {
@@ -156,8 +166,9 @@ type exportRow struct {
 func exportOut(r exportRow) types.ExportImageTask {
 	image := string(r.Image)
 	out := types.ExportImageTask{
-		Description: &r.Description, ExportImageTaskId: &r.ID, ImageId: &image, S3ExportLocation: &types.ExportTaskS3Location{S3Bucket: &r.Bucket, S3Prefix: &r.Prefix},
-		Status: &r.Status, Tags: base.TagsOut(r.tags),
+		Description: &r.Description, ExportImageTaskId: &r.ID, ImageId: &image,
+		S3ExportLocation: &types.ExportTaskS3Location{S3Bucket: &r.Bucket, S3Prefix: &r.Prefix},
+		Status:           &r.Status, Tags: base.TagsOut(r.tags),
 	}
 	if r.Status == exportActive {
 		out.Progress = percent(r.Progress)
@@ -174,7 +185,9 @@ var exportFilters = operation.Filters[exportRow]{
 }
 
 // DescribeExportImageTasks returns exports of images.
-func (m *Manager) DescribeExportImageTasks(ctx context.Context, c *principal.Caller, in *ec2.DescribeExportImageTasksInput) (*ec2.DescribeExportImageTasksOutput, error) {
+func (m *Manager) DescribeExportImageTasks(
+	ctx context.Context, c *principal.Caller, in *ec2.DescribeExportImageTasksInput,
+) (*ec2.DescribeExportImageTasksOutput, error) {
 	ids := in.ExportImageTaskIds
 	if err := base.CheckIDs(exportTask, ids); err != nil {
 		return nil, err
@@ -201,7 +214,9 @@ func (m *Manager) DescribeExportImageTasks(ctx context.Context, c *principal.Cal
 }
 
 // CancelExportTask cancels an active export. Its node cleans up.
-func (m *Manager) CancelExportTask(ctx context.Context, c *principal.Caller, in *ec2.CancelExportTaskInput) (*ec2.CancelExportTaskOutput, error) {
+func (m *Manager) CancelExportTask(
+	ctx context.Context, c *principal.Caller, in *ec2.CancelExportTaskInput,
+) (*ec2.CancelExportTaskOutput, error) {
 	id, err := base.RequiredID(exportTask, "exportTaskId", in.ExportTaskId)
 	if err != nil {
 		return nil, err

@@ -93,14 +93,17 @@ func (m *Manager) runExport(ctx context.Context, task fsm.ExportTask, dir string
 		return
 	}
 	if left := m.cfg.Store.Abandon(ctx, objectOf(task)); left != nil {
-		log.ErrorContext(ctx, "cannot abort the incomplete upload of an export", "bucket", task.Bucket, "key", exportKey(task), "err", left)
+		log.ErrorContext(ctx, "cannot abort the incomplete upload of an export", "bucket", task.Bucket, "key",
+			exportKey(task), "err", left)
 	}
 	if now.Status != exportActive {
 		log.InfoContext(ctx, "export stopped: it was cancelled")
 		return
 	}
 	log.WarnContext(ctx, "export failed", "err", err)
-	recordErr := m.recordExport(ctx, &task, func(t *fsm.ExportTask) { t.Status, t.Message = exportDeleted, failureMessage(err) })
+	recordErr := m.recordExport(ctx, &task, func(t *fsm.ExportTask) {
+		t.Status, t.Message = exportDeleted, failureMessage(err)
+	})
 	if recordErr != nil && !errors.Is(recordErr, errNotOwner) {
 		log.ErrorContext(ctx, "cannot record export failure; the task will restart", "err", recordErr)
 	}
@@ -122,7 +125,9 @@ func (m *Manager) export(ctx context.Context, task *fsm.ExportTask, dir string) 
 			return err
 		}
 	}
-	return m.recordExport(ctx, task, func(t *fsm.ExportTask) { t.Status, t.Progress, t.Message = exportCompleted, 100, "" })
+	return m.recordExport(ctx, task, func(t *fsm.ExportTask) {
+		t.Status, t.Progress, t.Message = exportCompleted, 100, ""
+	})
 }
 
 func (m *Manager) writeExport(ctx context.Context, task *fsm.ExportTask, dir string) error {
@@ -162,7 +167,9 @@ func (m *Manager) writeExport(ctx context.Context, task *fsm.ExportTask, dir str
 
 // exportStage returns a function that records an export's progress between two percentages. It returns errNotOwner once
 // the export is cancelled or taken over.
-func (m *Manager) exportStage(ctx context.Context, task *fsm.ExportTask, message string, from, to int) func(done, total int64) error {
+func (m *Manager) exportStage(
+	ctx context.Context, task *fsm.ExportTask, message string, from, to int,
+) func(done, total int64) error {
 	return func(done, total int64) error {
 		if err := m.cfg.CheckSpace(); err != nil {
 			return err

@@ -74,7 +74,8 @@ func (m *Manager) task(ctx context.Context, c *principal.Caller, prefix string, 
 		formats = append(slices.Clone(formats), formatOVA)
 	}
 	if !slices.Contains(formats, format) {
-		return fsm.ImportTask{}, base.Bad("InvalidParameter", "The disk format '%s' is not supported. Supported formats are: %s.", format, strings.Join(formats, ", "))
+		return fsm.ImportTask{}, base.Bad("InvalidParameter",
+			"The disk format '%s' is not supported. Supported formats are: %s.", format, strings.Join(formats, ", "))
 	}
 	bucket, key, err := d.location()
 	if err != nil {
@@ -83,7 +84,8 @@ func (m *Manager) task(ctx context.Context, c *principal.Caller, prefix string, 
 	body, size, err := m.cfg.Objects(ctx, c, bucket, key) // also checks that the caller may use its KMS key
 	if err != nil {
 		if isRefusal(err) {
-			return fsm.ImportTask{}, base.Bad("InvalidParameter", "The object %s in bucket %s cannot be read: %v", key, bucket, err)
+			return fsm.ImportTask{}, base.Bad("InvalidParameter", "The object %s in bucket %s cannot be read: %v",
+				key, bucket, err)
 		}
 		return fsm.ImportTask{}, err
 	}
@@ -95,7 +97,8 @@ func (m *Manager) task(ctx context.Context, c *principal.Caller, prefix string, 
 	}
 	id, err := m.NewID(prefix)
 	return fsm.ImportTask{
-		ID: id, Account: base.Account(c), Node: m.cfg.Node, Status: importActive, Message: "pending", Format: format, Bucket: bucket, Key: key, Created: m.Now(),
+		ID: id, Account: base.Account(c), Node: m.cfg.Node, Status: importActive, Message: "pending",
+		Format: format, Bucket: bucket, Key: key, Created: m.Now(),
 	}, err
 }
 
@@ -106,7 +109,9 @@ func isRefusal(err error) bool {
 }
 
 // replayed returns the import that a client token has started, even if its object was deleted since.
-func (m *Manager) replayed(ctx context.Context, once *fsm.ClientToken, dry *bool) (task fsm.ImportTask, found bool, err error) {
+func (m *Manager) replayed(
+	ctx context.Context, once *fsm.ClientToken, dry *bool,
+) (task fsm.ImportTask, found bool, err error) {
 	err = m.Steps.Read(ctx, func(v *fsm.View) error {
 		ids, err := m.Steps.Made(v, once)
 		if found = len(ids) > 0; !found || err != nil {
@@ -119,7 +124,9 @@ func (m *Manager) replayed(ctx context.Context, once *fsm.ClientToken, dry *bool
 }
 
 // start records an import. A used client token returns its import instead.
-func (m *Manager) start(ctx context.Context, c *principal.Caller, task fsm.ImportTask, once *fsm.ClientToken, dry *bool) (fsm.ImportTask, error) {
+func (m *Manager) start(
+	ctx context.Context, c *principal.Caller, task fsm.ImportTask, once *fsm.ClientToken, dry *bool,
+) (fsm.ImportTask, error) {
 	err := m.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
 		ids, err := m.Steps.Made(v, once)
 		if err != nil {
@@ -141,8 +148,11 @@ func (m *Manager) start(ctx context.Context, c *principal.Caller, task fsm.Impor
 }
 
 // ImportImage starts to import a disk file in S3 as an image. The default boot mode is detected from the disk.
-func (m *Manager) ImportImage(ctx context.Context, c *principal.Caller, in *ec2.ImportImageInput) (*ec2.ImportImageOutput, error) {
-	if err := base.Constants(nil).Supports(in, "Architecture", "BootMode", "ClientData", "ClientToken", "Description", "DiskContainers", "Hypervisor", "LicenseType",
+func (m *Manager) ImportImage(
+	ctx context.Context, c *principal.Caller, in *ec2.ImportImageInput,
+) (*ec2.ImportImageOutput, error) {
+	if err := base.Constants(nil).Supports(in, "Architecture", "BootMode", "ClientData", "ClientToken", "Description",
+		"DiskContainers", "Hypervisor", "LicenseType",
 		"Platform", "RoleName", "TagSpecifications"); err != nil {
 		return nil, err
 	}
@@ -184,13 +194,18 @@ func (m *Manager) ImportImage(ctx context.Context, c *principal.Caller, in *ec2.
 	}
 	t := imageTaskOut(importRow{task, task.Tags})
 	return &ec2.ImportImageOutput{
-		Architecture: t.Architecture, Description: t.Description, ImportTaskId: t.ImportTaskId, Platform: t.Platform, Progress: t.Progress,
-		SnapshotDetails: t.SnapshotDetails, Status: t.Status, StatusMessage: t.StatusMessage, Tags: t.Tags, ImageId: t.ImageId,
+		Architecture: t.Architecture, Description: t.Description, ImportTaskId: t.ImportTaskId, Platform: t.Platform,
+		Progress:        t.Progress,
+		SnapshotDetails: t.SnapshotDetails, Status: t.Status, StatusMessage: t.StatusMessage, Tags: t.Tags,
+		ImageId: t.ImageId,
 	}, nil
 }
 
 // startImage records the import of an image.
-func (m *Manager) startImage(ctx context.Context, c *principal.Caller, in *ec2.ImportImageInput, asked fsm.Image, tags []fsm.Tag, once *fsm.ClientToken) (fsm.ImportTask, error) {
+func (m *Manager) startImage(
+	ctx context.Context, c *principal.Caller, in *ec2.ImportImageInput, asked fsm.Image, tags []fsm.Tag,
+	once *fsm.ClientToken,
+) (fsm.ImportTask, error) {
 	d := in.DiskContainers[0]
 	task, err := m.task(ctx, c, imageTask, diskSource{d.Format, d.Url, d.UserBucket})
 	if err != nil {
@@ -200,13 +215,17 @@ func (m *Manager) startImage(ctx context.Context, c *principal.Caller, in *ec2.I
 	if err != nil {
 		return task, err
 	}
-	task.Image, task.Arch, task.BootMode, task.Description, task.Tags = fsm.ImageID(image), asked.Arch, asked.BootMode, aws.ToString(in.Description), tags
+	task.Image, task.Arch, task.BootMode, task.Description, task.Tags = fsm.ImageID(image), asked.Arch, asked.BootMode,
+		aws.ToString(in.Description), tags
 	return m.start(ctx, c, task, once, in.DryRun)
 }
 
 // ImportSnapshot starts to import a disk file in S3 as a snapshot.
-func (m *Manager) ImportSnapshot(ctx context.Context, c *principal.Caller, in *ec2.ImportSnapshotInput) (*ec2.ImportSnapshotOutput, error) {
-	if err := base.Constants(nil).Supports(in, "ClientData", "ClientToken", "Description", "DiskContainer", "RoleName", "TagSpecifications"); err != nil {
+func (m *Manager) ImportSnapshot(
+	ctx context.Context, c *principal.Caller, in *ec2.ImportSnapshotInput,
+) (*ec2.ImportSnapshotOutput, error) {
+	if err := base.Constants(nil).Supports(in, "ClientData", "ClientToken", "Description", "DiskContainer", "RoleName",
+		"TagSpecifications"); err != nil {
 		return nil, err
 	}
 	if in.DiskContainer == nil {
@@ -231,10 +250,14 @@ func (m *Manager) ImportSnapshot(ctx context.Context, c *principal.Caller, in *e
 		return nil, err
 	}
 	t := snapshotTaskOut(importRow{task, task.Tags})
-	return &ec2.ImportSnapshotOutput{Description: t.Description, ImportTaskId: t.ImportTaskId, SnapshotTaskDetail: t.SnapshotTaskDetail, Tags: t.Tags}, nil
+	return &ec2.ImportSnapshotOutput{
+		Description: t.Description, ImportTaskId: t.ImportTaskId, SnapshotTaskDetail: t.SnapshotTaskDetail, Tags: t.Tags,
+	}, nil
 }
 
-func (m *Manager) startSnapshot(ctx context.Context, c *principal.Caller, in *ec2.ImportSnapshotInput, tags []fsm.Tag, once *fsm.ClientToken) (fsm.ImportTask, error) {
+func (m *Manager) startSnapshot(
+	ctx context.Context, c *principal.Caller, in *ec2.ImportSnapshotInput, tags []fsm.Tag, once *fsm.ClientToken,
+) (fsm.ImportTask, error) {
 	d := in.DiskContainer
 	task, err := m.task(ctx, c, snapshotTask, diskSource{d.Format, d.Url, d.UserBucket})
 	if err != nil {
@@ -291,7 +314,8 @@ func importedDisks(t fsm.ImportTask) []fsm.ImportedDisk {
 	return append([]fsm.ImportedDisk{{Snapshot: t.Snapshot, Size: t.Size}}, t.More...)
 }
 
-// importDevice returns the name of a disk's device in the image. The names that EC2 recommends for further volumes begin with /dev/sdf.
+// importDevice returns the name of a disk's device in the image. The names that EC2 recommends for further volumes
+// begin with /dev/sdf.
 func importDevice(i int) string {
 	if i == 0 {
 		return base.DefaultRootDevice
@@ -301,13 +325,15 @@ func importDevice(i int) string {
 
 func imageTaskOut(r importRow) types.ImportImageTask {
 	out := types.ImportImageTask{
-		ImportTaskId: &r.ID, Architecture: &r.Arch, BootMode: types.BootModeValues(r.BootMode), Description: &r.Description, Platform: aws.String("Linux"),
+		ImportTaskId: &r.ID, Architecture: &r.Arch, BootMode: types.BootModeValues(r.BootMode), Description: &r.Description,
+		Platform: aws.String("Linux"),
 		Progress: r.progress(), Status: &r.Status, StatusMessage: r.message(), Tags: base.TagsOut(r.tags),
 	}
 	for i, d := range importedDisks(r.ImportTask) {
 		out.SnapshotDetails = append(out.SnapshotDetails, types.SnapshotDetail{
-			DeviceName: aws.String(importDevice(i)), DiskImageSize: sizeOut(d.Size), Format: &r.Format, Progress: r.progress(), SnapshotId: r.snapshot(d.Snapshot),
-			Status: &r.Status, UserBucket: r.source(),
+			DeviceName: aws.String(importDevice(i)), DiskImageSize: sizeOut(d.Size), Format: &r.Format, Progress: r.progress(),
+			SnapshotId: r.snapshot(d.Snapshot),
+			Status:     &r.Status, UserBucket: r.source(),
 		})
 	}
 	if r.Status == importCompleted {
@@ -320,7 +346,8 @@ func snapshotTaskOut(r importRow) types.ImportSnapshotTask {
 	return types.ImportSnapshotTask{
 		ImportTaskId: &r.ID, Description: &r.Description, Tags: base.TagsOut(r.tags),
 		SnapshotTaskDetail: &types.SnapshotTaskDetail{
-			Description: &r.Description, DiskImageSize: sizeOut(r.Size), Encrypted: aws.Bool(false), Format: &r.Format, Progress: r.progress(), SnapshotId: r.snapshot(r.Snapshot),
+			Description: &r.Description, DiskImageSize: sizeOut(r.Size), Encrypted: aws.Bool(false), Format: &r.Format,
+			Progress: r.progress(), SnapshotId: r.snapshot(r.Snapshot),
 			Status: &r.Status, StatusMessage: r.message(), UserBucket: r.source(),
 		},
 	}
@@ -332,7 +359,9 @@ var importFilters = operation.Filters[importRow]{
 }
 
 // listImports returns a page of the imports with an id prefix.
-func (m *Manager) listImports(ctx context.Context, c *principal.Caller, in any, prefix string, ids []string) ([]importRow, *string, error) {
+func (m *Manager) listImports(
+	ctx context.Context, c *principal.Caller, in any, prefix string, ids []string,
+) ([]importRow, *string, error) {
 	if err := base.CheckIDs(prefix, ids); err != nil {
 		return nil, nil, err
 	}
@@ -355,19 +384,27 @@ func (m *Manager) listImports(ctx context.Context, c *principal.Caller, in any, 
 }
 
 // DescribeImportImageTasks lists image imports.
-func (m *Manager) DescribeImportImageTasks(ctx context.Context, c *principal.Caller, in *ec2.DescribeImportImageTasksInput) (*ec2.DescribeImportImageTasksOutput, error) {
+func (m *Manager) DescribeImportImageTasks(
+	ctx context.Context, c *principal.Caller, in *ec2.DescribeImportImageTasksInput,
+) (*ec2.DescribeImportImageTasksOutput, error) {
 	rows, next, err := m.listImports(ctx, c, in, imageTask, in.ImportTaskIds)
 	return &ec2.DescribeImportImageTasksOutput{ImportImageTasks: operation.Each(rows, imageTaskOut), NextToken: next}, err
 }
 
 // DescribeImportSnapshotTasks lists snapshot imports.
-func (m *Manager) DescribeImportSnapshotTasks(ctx context.Context, c *principal.Caller, in *ec2.DescribeImportSnapshotTasksInput) (*ec2.DescribeImportSnapshotTasksOutput, error) {
+func (m *Manager) DescribeImportSnapshotTasks(
+	ctx context.Context, c *principal.Caller, in *ec2.DescribeImportSnapshotTasksInput,
+) (*ec2.DescribeImportSnapshotTasksOutput, error) {
 	rows, next, err := m.listImports(ctx, c, in, snapshotTask, in.ImportTaskIds)
-	return &ec2.DescribeImportSnapshotTasksOutput{ImportSnapshotTasks: operation.Each(rows, snapshotTaskOut), NextToken: next}, err
+	return &ec2.DescribeImportSnapshotTasksOutput{
+		ImportSnapshotTasks: operation.Each(rows, snapshotTaskOut), NextToken: next,
+	}, err
 }
 
 // CancelImportTask cancels an active import. Its node cleans up.
-func (m *Manager) CancelImportTask(ctx context.Context, c *principal.Caller, in *ec2.CancelImportTaskInput) (*ec2.CancelImportTaskOutput, error) {
+func (m *Manager) CancelImportTask(
+	ctx context.Context, c *principal.Caller, in *ec2.CancelImportTaskInput,
+) (*ec2.CancelImportTaskOutput, error) {
 	id := aws.ToString(in.ImportTaskId)
 	prefix := imageTask
 	if strings.HasPrefix(id, snapshotTask) {
@@ -397,5 +434,7 @@ func (m *Manager) CancelImportTask(ctx context.Context, c *principal.Caller, in 
 		return nil, err
 	}
 	m.Changed(ctx, c, "import cancelled", "task", id)
-	return &ec2.CancelImportTaskOutput{ImportTaskId: &id, PreviousState: &before.Status, State: aws.String(importDeleted)}, nil
+	return &ec2.CancelImportTaskOutput{
+		ImportTaskId: &id, PreviousState: &before.Status, State: aws.String(importDeleted),
+	}, nil
 }

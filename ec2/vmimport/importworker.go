@@ -75,7 +75,8 @@ func (m *Manager) record(ctx context.Context, task *fsm.ImportTask, change func(
 	}
 	return m.Control.View(func(v *fsm.View) error {
 		now, _ := fsm.ImportTasks.Get(v, task.ID)
-		if now.Status != after.Status || now.Node != after.Node || now.Progress != after.Progress || now.Message != after.Message {
+		if now.Status != after.Status || now.Node != after.Node || now.Progress != after.Progress ||
+			now.Message != after.Message {
 			return errNotOwner
 		}
 		*task = now
@@ -110,7 +111,9 @@ func (m *Manager) runImport(ctx context.Context, task fsm.ImportTask, dir string
 		return
 	}
 	log.WarnContext(ctx, "import failed", "err", err)
-	if recordErr := m.record(ctx, &task, func(t *fsm.ImportTask) { t.Status, t.Message = importDeleted, failureMessage(err) }); recordErr != nil && !errors.Is(recordErr, errNotOwner) {
+	if recordErr := m.record(ctx, &task, func(t *fsm.ImportTask) {
+		t.Status, t.Message = importDeleted, failureMessage(err)
+	}); recordErr != nil && !errors.Is(recordErr, errNotOwner) {
 		log.ErrorContext(ctx, "cannot record import failure; the task will restart", "err", recordErr)
 	}
 }
@@ -187,7 +190,9 @@ func (m *Manager) importDisks(ctx context.Context, task *fsm.ImportTask, dir str
 }
 
 // stage returns a function that records an import's progress between two percentages.
-func (m *Manager) stage(ctx context.Context, task *fsm.ImportTask, message string, from, to int) func(done, total int64) error {
+func (m *Manager) stage(
+	ctx context.Context, task *fsm.ImportTask, message string, from, to int,
+) func(done, total int64) error {
 	return func(done, total int64) error {
 		if err := m.cfg.CheckSpace(); err != nil {
 			return err
@@ -217,19 +222,21 @@ func (m *Manager) fetchDisks(ctx context.Context, task *fsm.ImportTask, dir stri
 	files, format, from := []string{object}, task.Format, progressRead
 	if format == formatOVA {
 		format, from = "", progressUnpack // the content of each disk tells its format
-		err := m.convertStage(ctx, task, progressRead, progressUnpack, func(ctx context.Context, progress func(done, total int64)) error {
-			files, err = m.cfg.Unpack(ctx, object, dir, progress)
-			return err
-		})
+		err := m.convertStage(ctx, task, progressRead, progressUnpack,
+			func(ctx context.Context, progress func(done, total int64)) error {
+				files, err = m.cfg.Unpack(ctx, object, dir, progress)
+				return err
+			})
 		if err := errors.Join(err, os.Remove(object)); err != nil {
 			return nil, err
 		}
 	}
 	for i, file := range files {
 		name, part := filepath.Join(dir, fmt.Sprintf("raw%d", i)), (progressRaw-from)/len(files)
-		err := m.convertStage(ctx, task, from+i*part, from+(i+1)*part, func(ctx context.Context, progress func(done, total int64)) error {
-			return m.cfg.ToRaw(ctx, file, format, name, progress)
-		})
+		err := m.convertStage(ctx, task, from+i*part, from+(i+1)*part,
+			func(ctx context.Context, progress func(done, total int64)) error {
+				return m.cfg.ToRaw(ctx, file, format, name, progress)
+			})
 		if err := errors.Join(err, os.Remove(file)); err != nil {
 			return nil, err
 		}
@@ -239,7 +246,10 @@ func (m *Manager) fetchDisks(ctx context.Context, task *fsm.ImportTask, dir stri
 }
 
 // convertStage runs a conversion. Its failures are client errors.
-func (m *Manager) convertStage(ctx context.Context, task *fsm.ImportTask, from, to int, convert func(ctx context.Context, progress func(done, total int64)) error) error {
+func (m *Manager) convertStage(
+	ctx context.Context, task *fsm.ImportTask, from, to int,
+	convert func(ctx context.Context, progress func(done, total int64)) error,
+) error {
 	report := m.stage(ctx, task, "converting", from, to)
 	limited, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -350,7 +360,9 @@ func (m *Manager) newDisk(ctx context.Context, task *fsm.ImportTask, f *os.File)
 		return newDisk{}, clientError{fmt.Errorf("the disk is %d GiB, but volumes are limited to %d GiB",
 			gib, largest.Most)}
 	}
-	spec := base.SnapshotSpec{Description: cmp.Or(task.Description, "Created by AWS-VMImport service for "+task.ID), Size: gib}
+	spec := base.SnapshotSpec{
+		Description: cmp.Or(task.Description, "Created by AWS-VMImport service for "+task.ID), Size: gib,
+	}
 	cmd, err := m.cfg.PrepareSnapshot(ctx, task.Account, spec)
 	return newDisk{f, st.Size(), cmd}, err
 }
@@ -392,7 +404,8 @@ func (m *Manager) writeBlocks(ctx context.Context, d newDisk, report func(done i
 func trimZeroes(p []byte) []byte {
 	const sector = 512
 	var zeroes [sector]byte
-	p = append(p, zeroes[:-len(p)&(sector-1)]...) // a disk's size is a multiple of sectors; one that is not gets the rest as zeroes
+	// a disk's size is a multiple of sectors; one that is not gets the rest as zeroes
+	p = append(p, zeroes[:-len(p)&(sector-1)]...)
 	for end := len(p); end > 0; end -= sector {
 		if !bytes.Equal(p[end-sector:end], zeroes[:]) {
 			return p[:end]
@@ -430,7 +443,9 @@ func (m *Manager) writeBlock(ctx context.Context, id fsm.SnapshotID, p []byte, o
 
 // registerImport registers the image of completed snapshots. As in AWS, its name is the task's id.
 func (m *Manager) registerImport(ctx context.Context, task *fsm.ImportTask) error {
-	if err := m.record(ctx, task, func(t *fsm.ImportTask) { t.Message, t.Progress = "preparing ami", progressWrite }); err != nil {
+	if err := m.record(ctx, task, func(t *fsm.ImportTask) {
+		t.Message, t.Progress = "preparing ami", progressWrite
+	}); err != nil {
 		return err
 	}
 	return m.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
@@ -438,7 +453,8 @@ func (m *Manager) registerImport(ctx context.Context, task *fsm.ImportTask) erro
 			return nil, nil // before a restart
 		}
 		image := fsm.Image{
-			ID: task.Image, Account: task.Account, Name: task.ID, Description: task.Description, Arch: task.Arch, BootMode: task.BootMode,
+			ID: task.Image, Account: task.Account, Name: task.ID, Description: task.Description, Arch: task.Arch,
+			BootMode:   task.BootMode,
 			RootDevice: base.DefaultRootDevice, Created: m.Now(),
 		}
 		for i, d := range importedDisks(*task) {

@@ -47,7 +47,9 @@ func (x EC2) asOwner(ctx context.Context, account fsm.AccountID, operation strin
 }
 
 // Launch implements Compute.
-func (x EC2) Launch(ctx context.Context, by Launcher, in *ec2.RunInstancesInput, tags []fsm.Tag) ([]fsm.InstanceID, error) {
+func (x EC2) Launch(
+	ctx context.Context, by Launcher, in *ec2.RunInstancesInput, tags []fsm.Tag,
+) ([]fsm.InstanceID, error) {
 	c, err := x.session(ctx, by)
 	if err != nil {
 		return nil, err
@@ -59,7 +61,9 @@ func (x EC2) Launch(ctx context.Context, by Launcher, in *ec2.RunInstancesInput,
 	if err != nil {
 		return nil, err
 	}
-	return operation.Each(out.Instances, func(i types.Instance) fsm.InstanceID { return fsm.InstanceID(*i.InstanceId) }), nil
+	return operation.Each(out.Instances, func(i types.Instance) fsm.InstanceID {
+		return fsm.InstanceID(*i.InstanceId)
+	}), nil
 }
 
 // Start implements Compute.

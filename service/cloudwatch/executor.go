@@ -27,7 +27,10 @@ func (a Executor) Tell(ctx context.Context, target fsm.NotificationTarget, body 
 // Instance stops, terminates or reboots an instance as CloudWatch's service-linked role, or recovers it.
 func (a Executor) Instance(ctx context.Context, account fsm.AccountID, id, what string) (done bool, err error) {
 	var i fsm.Instance
-	if err := a.Control.View(func(v *fsm.View) error { i, _ = fsm.Instances.Get(v, fsm.InstanceID(id)); return nil }); err != nil {
+	if err := a.Control.View(func(v *fsm.View) error {
+		i, _ = fsm.Instances.Get(v, fsm.InstanceID(id))
+		return nil
+	}); err != nil {
 		return false, err
 	}
 	if i.Account != account || i.State == fsm.InstanceTerminated || i.State == fsm.InstanceShuttingDown {

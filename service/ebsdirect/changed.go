@@ -17,7 +17,9 @@ const maxCompared = 256
 
 // ListChangedBlocks lists the blocks whose content differs between two snapshots of one lineage. Without a first
 // snapshot, it lists all allocated blocks of the second.
-func (s *Service) ListChangedBlocks(ctx context.Context, c *principal.Caller, in *ebs.ListChangedBlocksInput) (*ebs.ListChangedBlocksOutput, error) {
+func (s *Service) ListChangedBlocks(
+	ctx context.Context, c *principal.Caller, in *ebs.ListChangedBlocksInput,
+) (*ebs.ListChangedBlocksOutput, error) {
 	second, err := s.snapshot(ctx, c, in.SecondSnapshotId, fsm.SnapshotCompleted)
 	if err != nil {
 		return nil, err
@@ -28,7 +30,8 @@ func (s *Service) ListChangedBlocks(ctx context.Context, c *principal.Caller, in
 			return nil, err
 		}
 		if first.Lineage != second.Lineage {
-			return nil, invalidBlocks(reasonUnrelated, "The snapshots '%s' and '%s' are not from the same volume.", first.ID, second.ID)
+			return nil, invalidBlocks(reasonUnrelated, "The snapshots '%s' and '%s' are not from the same volume.",
+				first.ID, second.ID)
 		}
 	}
 	what := string(first.ID) + "/" + string(second.ID)
@@ -37,9 +40,12 @@ func (s *Service) ListChangedBlocks(ctx context.Context, c *principal.Caller, in
 		return nil, err
 	}
 	out := &ebs.ListChangedBlocksOutput{
-		ChangedBlocks: []types.ChangedBlock{}, BlockSize: aws.Int32(BlockSize), VolumeSize: &second.Size, ExpiryTime: aws.Time(s.Clock().Add(blockTokenLife)),
+		ChangedBlocks: []types.ChangedBlock{}, BlockSize: aws.Int32(BlockSize), VolumeSize: &second.Size,
+		ExpiryTime: aws.Time(s.Clock().Add(blockTokenLife)),
 	}
-	next, err := s.compare(ctx, comparison{first, second, p}, func(x types.ChangedBlock) { out.ChangedBlocks = append(out.ChangedBlocks, x) })
+	next, err := s.compare(ctx, comparison{first, second, p}, func(x types.ChangedBlock) {
+		out.ChangedBlocks = append(out.ChangedBlocks, x)
+	})
 	if err != nil {
 		return nil, s.engineError(ctx, c, second, err)
 	}

@@ -98,7 +98,8 @@ func (s *Service) snapshot(ctx context.Context, c *principal.Caller, id *string,
 	var x fsm.Snapshot
 	look := func(v *fsm.View) error {
 		var ok bool
-		if x, ok = fsm.Snapshots.Get(v, fsm.SnapshotID(name)); !ok || x.Account != base.Account(c) && (state != fsm.SnapshotCompleted || !x.UsableBy(v, base.Account(c))) {
+		if x, ok = fsm.Snapshots.Get(v, fsm.SnapshotID(name)); !ok ||
+			x.Account != base.Account(c) && (state != fsm.SnapshotCompleted || !x.UsableBy(v, base.Account(c))) {
 			return noSnapshot(name)
 		}
 		return nil
@@ -126,7 +127,9 @@ func (s *Service) engineError(ctx context.Context, c *principal.Caller, x fsm.Sn
 }
 
 // StartSnapshot creates a pending snapshot, empty or with the content of a parent.
-func (s *Service) StartSnapshot(ctx context.Context, c *principal.Caller, in *ebs.StartSnapshotInput) (*ebs.StartSnapshotOutput, error) {
+func (s *Service) StartSnapshot(
+	ctx context.Context, c *principal.Caller, in *ebs.StartSnapshotInput,
+) (*ebs.StartSnapshotOutput, error) {
 	tags, err := checkStart(in)
 	if err != nil {
 		return nil, err
@@ -165,7 +168,8 @@ func (s *Service) StartSnapshot(ctx context.Context, c *principal.Caller, in *eb
 		sse = types.SSETypeSseKms
 	}
 	return &ebs.StartSnapshotOutput{
-		SnapshotId: aws.String(string(x.ID)), OwnerId: aws.String(string(x.Account)), Status: types.StatusPending, StartTime: base.Time(x.Started),
+		SnapshotId: aws.String(string(x.ID)), OwnerId: aws.String(string(x.Account)), Status: types.StatusPending,
+		StartTime:  base.Time(x.Started),
 		VolumeSize: aws.Int64(x.Size), BlockSize: aws.Int32(BlockSize), Description: aws.String(x.Description), Tags: in.Tags,
 		ParentSnapshotId: in.ParentSnapshotId, SseType: sse, KmsKeyArn: s.snapshots.KeyARN(x.Account, x.Key),
 	}, nil
@@ -174,7 +178,8 @@ func (s *Service) StartSnapshot(ctx context.Context, c *principal.Caller, in *eb
 // keyRefusal translates EC2's errors about KMS keys.
 func keyRefusal(err error) error {
 	refusal := (*protocol.Error)(nil)
-	if !errors.As(err, &refusal) || !slices.Contains([]string{"CustomerKeyHasBeenRevoked", "UnauthorizedOperation", "InvalidParameterValue"}, refusal.Code) {
+	if !errors.As(err, &refusal) || !slices.Contains([]string{"CustomerKeyHasBeenRevoked", "UnauthorizedOperation",
+		"InvalidParameterValue"}, refusal.Code) {
 		return err
 	}
 	return invalidBlocks("INVALID_CUSTOMER_KEY", "The KMS key cannot be used: %s", refusal.Message)
@@ -184,7 +189,8 @@ func keyRefusal(err error) error {
 func repeated(v *fsm.View, once *fsm.ClientToken, used fsm.ClientToken, x *fsm.Snapshot) error {
 	var ok bool
 	if *x, ok = fsm.Snapshots.Get(v, fsm.SnapshotID(used.IDs[0])); !ok || x.RecycledBy != "" || !used.Same(once.Hash) {
-		return protocol.Errorf(http.StatusConflict, "ConflictException", "The client token '%s' was used for another request.", once.Token)
+		return protocol.Errorf(http.StatusConflict, "ConflictException",
+			"The client token '%s' was used for another request.", once.Token)
 	}
 	return nil
 }
@@ -203,7 +209,8 @@ func checkStart(in *ebs.StartSnapshotInput) ([]fsm.Tag, error) {
 	case len(aws.ToString(in.ClientToken)) > 255:
 		return nil, invalidBlocks(reasonParameter, "The client token has more than 255 characters.")
 	case in.Timeout != nil && (*in.Timeout < 10 || *in.Timeout > 4320):
-		return nil, invalidBlocks(reasonParameter, "The timeout of %d minutes is not valid: specify a value from 10 to 4320.", *in.Timeout)
+		return nil, invalidBlocks(reasonParameter,
+			"The timeout of %d minutes is not valid: specify a value from 10 to 4320.", *in.Timeout)
 	}
 	list := make([]ec2types.Tag, 0, len(in.Tags))
 	for _, t := range in.Tags {
@@ -228,7 +235,8 @@ func startCommand(
 		case p.State != fsm.SnapshotCompleted:
 			return nil, invalidBlocks(reasonSnapshot, "The snapshot '%s' is not completed.", p.ID)
 		case p.Size > *in.VolumeSize:
-			return nil, invalidBlocks(reasonSize, "The volume size of %d GiB is smaller than the parent snapshot: %d GiB.", *in.VolumeSize, p.Size)
+			return nil, invalidBlocks(reasonSize, "The volume size of %d GiB is smaller than the parent snapshot: %d GiB.",
+				*in.VolumeSize, p.Size)
 		}
 		parent = &p
 	}
@@ -244,7 +252,9 @@ func startCommand(
 }
 
 // PutSnapshotBlock writes one block of a pending snapshot.
-func (s *Service) PutSnapshotBlock(ctx context.Context, c *principal.Caller, in *ebs.PutSnapshotBlockInput) (*ebs.PutSnapshotBlockOutput, error) {
+func (s *Service) PutSnapshotBlock(
+	ctx context.Context, c *principal.Caller, in *ebs.PutSnapshotBlockInput,
+) (*ebs.PutSnapshotBlockOutput, error) {
 	x, err := s.snapshot(ctx, c, in.SnapshotId, fsm.SnapshotPending)
 	if err != nil {
 		return nil, err
@@ -253,7 +263,8 @@ func (s *Service) PutSnapshotBlock(ctx context.Context, c *principal.Caller, in 
 		return nil, err
 	}
 	if n := aws.ToInt32(in.DataLength); n != BlockSize {
-		return nil, invalidBlocks(reasonBlock, "The data length of %d bytes is not valid: the block size is %d.", n, BlockSize)
+		return nil, invalidBlocks(reasonBlock, "The data length of %d bytes is not valid: the block size is %d.",
+			n, BlockSize)
 	}
 	data := make([]byte, BlockSize+1)
 	n, err := io.ReadFull(in.BlockData, data)
@@ -270,18 +281,23 @@ func (s *Service) PutSnapshotBlock(ctx context.Context, c *principal.Caller, in 
 	if err := s.blocks.WriteBuilder(ctx, x.ID, data[:n], int64(*in.BlockIndex)*BlockSize); err != nil {
 		return nil, s.engineError(ctx, c, x, err)
 	}
-	return &ebs.PutSnapshotBlockOutput{Checksum: in.Checksum, ChecksumAlgorithm: types.ChecksumAlgorithmChecksumAlgorithmSha256}, nil
+	return &ebs.PutSnapshotBlockOutput{
+		Checksum: in.Checksum, ChecksumAlgorithm: types.ChecksumAlgorithmChecksumAlgorithmSha256,
+	}, nil
 }
 
 func checkBlock(x fsm.Snapshot, index *int32) error {
 	if i := int64(aws.ToInt32(index)); i < 0 || i >= x.Size*blocksPerGiB {
-		return invalidBlocks(reasonBlock, "The block %d is not within the snapshot: it has %d blocks.", i, x.Size*blocksPerGiB)
+		return invalidBlocks(reasonBlock, "The block %d is not within the snapshot: it has %d blocks.",
+			i, x.Size*blocksPerGiB)
 	}
 	return nil
 }
 
 // CompleteSnapshot seals a snapshot. ChangedBlocksCount is not verified, because blocks may have been written twice.
-func (s *Service) CompleteSnapshot(ctx context.Context, c *principal.Caller, in *ebs.CompleteSnapshotInput) (*ebs.CompleteSnapshotOutput, error) {
+func (s *Service) CompleteSnapshot(
+	ctx context.Context, c *principal.Caller, in *ebs.CompleteSnapshotInput,
+) (*ebs.CompleteSnapshotOutput, error) {
 	x, err := s.snapshot(ctx, c, in.SnapshotId, fsm.SnapshotPending)
 	switch {
 	case err != nil && x.State == fsm.SnapshotCompleted && x.Direct && x.Account == base.Account(c):
@@ -291,7 +307,8 @@ func (s *Service) CompleteSnapshot(ctx context.Context, c *principal.Caller, in 
 	case aws.ToInt32(in.ChangedBlocksCount) < 0:
 		return nil, invalidBlocks(reasonParameter, "The count of changed blocks must not be negative.")
 	case in.Checksum != nil:
-		return nil, invalidBlocks(reasonParameter, "Aggregate checksums are not supported: each block is verified individually. Omit the checksum.")
+		return nil, invalidBlocks(reasonParameter,
+			"Aggregate checksums are not supported: each block is verified individually. Omit the checksum.")
 	}
 	if err := s.blocks.FinishBuilder(ctx, x.ID); err != nil {
 		return nil, s.engineError(ctx, c, x, err)
@@ -307,7 +324,9 @@ func blockToken(id fsm.SnapshotID, index int64) string {
 }
 
 // GetSnapshotBlock reads one block of a completed snapshot.
-func (s *Service) GetSnapshotBlock(ctx context.Context, c *principal.Caller, in *ebs.GetSnapshotBlockInput) (*ebs.GetSnapshotBlockOutput, error) {
+func (s *Service) GetSnapshotBlock(
+	ctx context.Context, c *principal.Caller, in *ebs.GetSnapshotBlockInput,
+) (*ebs.GetSnapshotBlockOutput, error) {
 	x, err := s.snapshot(ctx, c, in.SnapshotId, fsm.SnapshotCompleted)
 	if err != nil {
 		return nil, err
@@ -329,7 +348,8 @@ func (s *Service) GetSnapshotBlock(ctx context.Context, c *principal.Caller, in 
 	sum := sha256.Sum256(data)
 	return &ebs.GetSnapshotBlockOutput{
 		BlockData: io.NopCloser(bytes.NewReader(data)), DataLength: aws.Int32(BlockSize),
-		Checksum: aws.String(base64.StdEncoding.EncodeToString(sum[:])), ChecksumAlgorithm: types.ChecksumAlgorithmChecksumAlgorithmSha256,
+		Checksum:          aws.String(base64.StdEncoding.EncodeToString(sum[:])),
+		ChecksumAlgorithm: types.ChecksumAlgorithmChecksumAlgorithmSha256,
 	}, nil
 }
 
@@ -350,7 +370,8 @@ func pageOf(x fsm.Snapshot, what string, token *string, maxResults, start *int32
 	p := blockPage{from: int64(aws.ToInt32(start)), max: maxBlocks}
 	if maxResults != nil {
 		if *maxResults < minBlocks || *maxResults > maxBlocks {
-			return p, invalidBlocks(reasonParameter, "MaxResults %d is not valid: specify a value from %d to %d.", *maxResults, minBlocks, maxBlocks)
+			return p, invalidBlocks(reasonParameter, "MaxResults %d is not valid: specify a value from %d to %d.",
+				*maxResults, minBlocks, maxBlocks)
 		}
 		p.max = int(*maxResults)
 	}
@@ -390,7 +411,9 @@ func (s *Service) written(ctx context.Context, id fsm.SnapshotID, size, from int
 }
 
 // ListSnapshotBlocks lists the allocated blocks of a completed snapshot.
-func (s *Service) ListSnapshotBlocks(ctx context.Context, c *principal.Caller, in *ebs.ListSnapshotBlocksInput) (*ebs.ListSnapshotBlocksOutput, error) {
+func (s *Service) ListSnapshotBlocks(
+	ctx context.Context, c *principal.Caller, in *ebs.ListSnapshotBlocksInput,
+) (*ebs.ListSnapshotBlocksOutput, error) {
 	x, err := s.snapshot(ctx, c, in.SnapshotId, fsm.SnapshotCompleted)
 	if err != nil {
 		return nil, err
@@ -400,7 +423,8 @@ func (s *Service) ListSnapshotBlocks(ctx context.Context, c *principal.Caller, i
 		return nil, err
 	}
 	out := &ebs.ListSnapshotBlocksOutput{
-		Blocks: []types.Block{}, BlockSize: aws.Int32(BlockSize), VolumeSize: &x.Size, ExpiryTime: aws.Time(s.Clock().Add(blockTokenLife)),
+		Blocks: []types.Block{}, BlockSize: aws.Int32(BlockSize), VolumeSize: &x.Size,
+		ExpiryTime: aws.Time(s.Clock().Add(blockTokenLife)),
 	}
 	if p.from >= x.Size*blocksPerGiB {
 		return out, nil
@@ -413,7 +437,9 @@ func (s *Service) ListSnapshotBlocks(ctx context.Context, c *principal.Caller, i
 		out.NextToken, list = pageToken(string(x.ID), list[p.max]), list[:p.max]
 	}
 	for _, i := range list {
-		out.Blocks = append(out.Blocks, types.Block{BlockIndex: aws.Int32(int32(i)), BlockToken: aws.String(blockToken(x.ID, i))})
+		out.Blocks = append(out.Blocks, types.Block{
+			BlockIndex: aws.Int32(int32(i)), BlockToken: aws.String(blockToken(x.ID, i)),
+		})
 	}
 	return out, nil
 }
