@@ -57,6 +57,7 @@ type plugged struct {
 }
 
 // ErrImmovable means that a guest cannot move to a node while it runs. The text says why.
+// Its own text must not change: nodes of other versions strip it from responses.
 var ErrImmovable = errors.New("the instance cannot move while it runs")
 
 func immovable(format string, args ...any) error {
