@@ -268,7 +268,7 @@ func (g *ground) refusals(token string) {
 	}
 }
 
-// announce sends a join request with a wrong clock, in the format of docs/formats.md.
+// announce sends a join request with a wrong clock, in the format of docs/reference/formats.md.
 func (g *ground) announce(token string, off time.Duration) (int, string) {
 	t := g.t
 	raw, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(strings.ToUpper(strings.TrimPrefix(token, "hive1.")))

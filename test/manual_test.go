@@ -4,6 +4,7 @@ package test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,7 +21,7 @@ import (
 // mention is a command within a sentence or a table.
 var mention = regexp.MustCompile("`((?:hive|aws) [^`]+)`")
 
-// reader does what the pages in docs/operate say.
+// reader runs the commands of the pages in docs/operate.
 type reader struct {
 	t    *testing.T
 	dir  string // of the test
@@ -43,7 +44,7 @@ func newReader(t *testing.T, nodes int) *reader {
 		must(t, err)
 		block := false
 		for line := range strings.Lines(strings.ReplaceAll(string(raw), "\\\n ", "")) {
-			if strings.HasPrefix(line, "```") {
+			if strings.HasPrefix(strings.TrimSpace(line), "```") {
 				block = !block
 			} else if command := strings.TrimPrefix(strings.TrimSpace(line), "$ "); block && (strings.HasPrefix(command, "hive ") || strings.HasPrefix(command, "aws ")) {
 				command, _, _ = strings.Cut(command, "  #")
@@ -119,7 +120,7 @@ func (r *reader) untried() (out []string) {
 	return out
 }
 
-// end ends a node for good.
+// end stops a node and deletes its data directory.
 func (r *reader) end(i int) {
 	r.t.Helper()
 	_, err := r.sh("hive stop --hive-dir " + r.node(i))
@@ -148,7 +149,7 @@ func (r *reader) settled() {
 
 var joinToken = regexp.MustCompile(`--token (\S+)`)
 
-// join adds a node as "Replace a lost node" says.
+// join adds a node as "Add a node" describes.
 func (r *reader) join(i int) {
 	r.t.Helper()
 	made := joinToken.FindStringSubmatch(r.run("hive token create --expiry 1h"))
@@ -161,8 +162,8 @@ func (r *reader) join(i int) {
 
 var untilTime = regexp.MustCompile(`any point from .* to ([-0-9]+ [0-9:]+)`)
 
-// saves saves a cluster of one node with an object, and begins another one at that moment in place of node4.
-func (r *reader) saves() {
+// backup backs up a single node with one object, and restores it to a point in time in node4's directory.
+func (r *reader) backup() {
 	r.t.Helper()
 	place := []string{"/mnt/backups", r.dir + "/backups"}
 	r.run("hive backup key > backup.key")
@@ -228,9 +229,7 @@ func (r *reader) disks() {
 // without returns the name of a node that does not run the instance.
 func (r *reader) without(instance string) string {
 	r.t.Helper()
-	out, err := r.sh("hive instance list")
-	must(r.t, err)
-	for line := range strings.Lines(out) {
+	for line := range strings.Lines(r.run("hive instance list")) {
 		if strings.HasPrefix(line, instance) && !strings.Contains(line, "n-node2 ") {
 			return "node2"
 		}
@@ -238,8 +237,8 @@ func (r *reader) without(instance string) string {
 	return "node1"
 }
 
-// watched turns on the detailed metrics of an instance, and sees what else the page about monitoring mentions.
-func (r *reader) watched() {
+// instances launches, migrates and monitors an instance.
+func (r *reader) instances() {
 	r.t.Helper()
 	disk := noise("disk", 1<<20)
 	disk[510], disk[511] = 0x55, 0xaa // a boot record, which boots nothing
@@ -260,8 +259,8 @@ func (r *reader) watched() {
 	id, err := r.sh("hive aws ec2 run-instances --instance-type t2.nano --query 'Instances[0].InstanceId' --output text --image-id " + amiID.FindString(out))
 	must(r.t, err)
 	id = strings.TrimSpace(id)
-	if out := r.run("aws ec2 monitor-instances", "aws ec2 monitor-instances", "hive aws ec2 monitor-instances --instance-ids "+id); !strings.Contains(out, `"State": "enabled"`) {
-		r.t.Errorf("no detailed metrics: %s", out)
+	if out, err := r.sh("hive aws ec2 monitor-instances --instance-ids " + id); err != nil || !strings.Contains(out, `"State": "enabled"`) {
+		r.t.Errorf("no detailed metrics: %s, %v", out, err)
 	}
 	r.run("hive instance why i-0123456789abcdef0", "i-0123456789abcdef0", id)
 	r.run("aws ec2 modify-instance-maintenance-options --instance-id i-… --auto-recovery disabled", "aws ec2", "hive aws ec2", "i-…", id)
@@ -281,45 +280,121 @@ func (r *reader) watched() {
 	if now := r.run("hive metrics token --rotate"); now == token {
 		r.t.Error("the token is still the old one")
 	}
-	account, err := r.sh("hive aws sts get-caller-identity --query Account --output text")
+}
+
+// rejected runs a command whose precondition this cluster does not meet, and checks the reason.
+func (r *reader) rejected(command, reason string, changes ...string) {
+	r.t.Helper()
+	if out, err := r.try(command, changes...); err == nil || !strings.Contains(out, reason) {
+		r.t.Errorf("%s should fail with %q: %v\n%s", command, reason, err, out)
+	}
+}
+
+// accounts takes an account from creation to deletion.
+func (r *reader) accounts() {
+	r.t.Helper()
+	r.run("hive account create research")
+	r.run("hive account list")
+	r.run("hive account quota research vcpus=64 volume-gib=2048 buckets=default", "vcpus", "alarms=10 vcpus")
+	r.run("hive account suspend research")
+	r.run("hive account resume research")
+	r.run("hive account new-root-key research")
+	r.run("hive account rotate-data-key research")
+	r.run("hive events credentials ACCOUNT", "ACCOUNT", "research")
+	r.run("hive account delete research", "research", "research --yes")
+	if out := r.run("hive audit tail --once"); !strings.Contains(out, "DeleteAccount") {
+		r.t.Errorf("the audit trail lacks the deletion:\n%s", out)
+	}
+}
+
+// network uses a separate cluster in its own network namespace, because these commands change the host's firewall
+// and connect to routers. All of the pages' addresses are local there.
+func (r *reader) network() {
+	r.t.Helper()
+	_, err := alone(r.t, []string{"HIVE=" + program(r.t), "HIVE_DIR=" + r.node(5), "OVS_RUNDIR=" + r.dir}, `
+		ip link add eth1 up type veth
+		for ip in 10.0.0.1 10.1.0.1 10.0.0.7 10.0.0.9; do ip address add $ip dev eth1; done
+		"$HIVE" init --region ap-southeast-2 --node node1 --partitions 64 --bind 10.0.0.9`)
 	must(r.t, err)
-	account = strings.TrimSpace(account)
-	r.run("hive account quota", "quota", "quota "+account+" alarms=10")
-	r.run("hive events credentials ACCOUNT", "ACCOUNT", account)
+	must(r.t, os.WriteFile(r.dir+"/router.key", []byte("secret"), 0o600))
+	there := []string{"hive ", "HIVE_DIR=" + r.node(5) + " hive "}
+	for _, command := range slices.Sorted(maps.Keys(r.todo)) { // add, list, remove
+		if strings.HasPrefix(command, "hive network ") {
+			r.run(command, there...)
+		}
+	}
+	r.run("hive cluster settings network.reachable=10.1.0.0/16,192.168.4.0/24", there...)
+	r.run("hive cluster settings network.encrypted=true", there...)
+	r.run("hive cluster settings KEY=false", append(there, "KEY", "network.encrypted")...)
+	r.rejected("hive cluster settings network.driver=openvswitch", "Open vSwitch is not running", there...)
+	r.run("hive config peers=10.0.0.7", there...)
+	r.run("hive stop", there...)
+	r.run("hive config bind=10.0.0.9", append(there, "10.0.0.9", r.ips[4])...)
+}
+
+var tokenID = regexp.MustCompile(`"id": ?"(\w+)"`)
+
+// inspect runs the commands that show and verify the cluster, and revokes a join token.
+func (r *reader) inspect() {
+	r.t.Helper()
+	r.run("hive node list")
+	r.run("hive raft list-peers")
+	r.run("hive scrub")
+	waitFor(r.t, "equal digests", func() error {
+		_, err := r.try("hive cluster digest")
+		return err
+	})
+	id := tokenID.FindStringSubmatch(r.run("hive token create", "create", "create --output json"))
+	if id == nil || !strings.Contains(r.run("hive token list"), id[1]) {
+		r.t.Fatalf("the new token %q is not listed", id)
+	}
+	r.run("hive token revoke ID", "ID", id[1])
+}
+
+// example runs the example of a page in docs/services.
+func (r *reader) example(page string) {
+	r.t.Helper()
+	text, err := os.ReadFile("../docs/services/" + page)
+	must(r.t, err)
+	_, script, _ := strings.Cut(string(text), "```sh\n")
+	script, _, ok := strings.Cut(script, "```")
+	if !ok {
+		r.t.Fatalf("%s has no example", page)
+	}
+	_, err = r.sh(`aws() { hive aws "$@"; }; ` + script)
+	must(r.t, err)
 }
 
 // TestEveryCommandOfTheOperatorsPagesWorks runs each command of docs/operate, in an order in which it makes sense.
 func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	t.Parallel()
-	r := newReader(t, 4)
-	const home = "--hive-dir /var/lib/hive"
-	here := "--hive-dir " + r.node(1)
+	r := newReader(t, 5)
 
 	for _, disk := range []string{"/a", "/b", "/c", "/new", "/prometheus"} {
 		must(t, os.Mkdir(r.dir+disk, 0o755))
 	}
 	r.run("hive init --region ap-southeast-2 --node node1 --disk /mnt/a --disk /mnt/b", "/mnt/", r.dir+"/", "--node node1", "--node node1 --partitions 64 --bind "+r.ips[0])
-	r.saves()
+	r.backup()
 	for i := 2; i <= 4; i++ {
 		r.join(i)
 	}
-	r.run("hive placement grow --hive-dir /var/lib/hive", home, here+" --yes")
+	r.run("hive placement grow", "grow", "grow --yes")
 	r.settled()
 	r.run("hive placement plan")
 	r.run("hive placement apply", "apply", "apply --yes")
 	r.run("hive cluster settings placement.replace-after=4h")
 	r.settled()
-	r.run("hive placement apply --hive-dir /var/lib/hive", home, here+" --yes")
+	r.run("hive placement apply", "apply", "apply --yes") // with nothing to move
+	r.rejected("hive placement cold", "three zones", "cold", "cold --yes")
 	r.run("hive placement pause")
 	if out := r.run("hive placement status"); !strings.Contains(out, "paused") {
 		t.Errorf("the status does not tell that moves are paused:\n%s", out)
 	}
-	_, err := r.sh("hive placement resume")
-	must(t, err)
+	r.run("hive placement resume")
 	r.settled()
 	r.disks()
 	r.run("hive cluster settings volumes.replace-after=1h")
-	r.watched()
+	r.instances()
 
 	r.run("hive metrics scrape-config --files /etc/prometheus >> /etc/prometheus/prometheus.yml", "/etc/prometheus", r.dir+"/prometheus")
 	r.run("hive top --once")
@@ -330,18 +405,17 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	r.run("hive log-level info --all")
 	r.run("hive debug bundle")
 
-	for command := range r.todo {
-		if strings.HasPrefix(command, "aws ") {
-			r.run(command, "aws cloudwatch", "hive aws cloudwatch")
-		}
-	}
+	r.example("cloudwatch.md")
+	r.accounts()
+	r.inspect()
+	r.network()
 
 	r.run("hive key list")
 	r.run("hive key rotate gossip", "gossip", "gossip --yes")
 	r.run("hive key rotate ca", "rotate ca", "rotate ca --yes")
 	r.run("hive key rotate all --end-sessions", "all", "all --yes")
 
-	r.run("hive raft demote node2", "node2", "node2 --yes")
+	r.run("hive raft demote NODE", "NODE", "node2 --yes")
 	r.run("hive raft promote NODE", "NODE", "node2 --yes")
 	r.run("hive raft remove-peer NODE", "NODE", "node2 --yes")
 	r.run("hive raft promote NODE", "NODE", "node2 --yes")
@@ -377,6 +451,6 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	}
 
 	for _, command := range r.untried() {
-		t.Errorf("nobody has tried this command of %s", command)
+		t.Errorf("the test does not run this command of %s", command)
 	}
 }

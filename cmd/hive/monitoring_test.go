@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "write the table of metrics into the man
 const (
 	alertsFile    = "../../packaging/monitoring/alerts.yml"
 	dashboardFile = "../../packaging/monitoring/grafana.json"
-	manualFile    = "../../docs/operate/monitoring.md"
+	manualFile    = "../../docs/reference/metrics.md"
 )
 
 func readText(t *testing.T, name string) string {

@@ -1,6 +1,6 @@
 package metrics
 
-// Catalogue has all metrics. docs/operate/monitoring.md has the same table, which a test compares.
+// Catalogue has all metrics. docs/reference/metrics.md has the same table, which a test compares.
 //
 // No label may have a value that a user chooses, or one for each bucket, key or account: Prometheus keeps a series for every value that it
 // has ever seen.

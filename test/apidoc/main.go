@@ -128,7 +128,7 @@ func render(all []service) ([]byte, error) {
 }
 
 const scope = `An implemented operation may not support all of AWS's parameters. A request with an unsupported one fails;
-[operate.md](operate.md#what-is-not-there) lists the larger gaps.
+the [service pages](README.md#services) list the larger gaps.
 `
 
 // split separates the operations of a service with a handler from those without. It returns an error for a handler
