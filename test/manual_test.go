@@ -290,17 +290,19 @@ func (r *reader) rejected(command, reason string, changes ...string) {
 	}
 }
 
+var accountNumber = regexp.MustCompile(`\b\d{12}\b`)
+
 // accounts takes an account from creation to deletion.
 func (r *reader) accounts() {
 	r.t.Helper()
-	r.run("hive account create research")
+	id := accountNumber.FindString(r.run("hive account create research"))
 	r.run("hive account list")
 	r.run("hive account quota research vcpus=64 volume-gib=2048 buckets=default", "vcpus", "alarms=10 vcpus")
 	r.run("hive account suspend research")
 	r.run("hive account resume research")
 	r.run("hive account new-root-key research")
 	r.run("hive account rotate-data-key research")
-	r.run("hive events credentials ACCOUNT", "ACCOUNT", "research")
+	r.run("hive events credentials ACCOUNT", "ACCOUNT", id)
 	r.run("hive account delete research", "research", "research --yes")
 	if out := r.run("hive audit tail --once"); !strings.Contains(out, "DeleteAccount") {
 		r.t.Errorf("the audit trail lacks the deletion:\n%s", out)
@@ -308,12 +310,12 @@ func (r *reader) accounts() {
 }
 
 // network uses a separate cluster in its own network namespace, because these commands change the host's firewall
-// and connect to routers. All of the pages' addresses are local there.
+// and connect to routers. The routers' addresses are local there.
 func (r *reader) network() {
 	r.t.Helper()
 	_, err := alone(r.t, []string{"HIVE=" + program(r.t), "HIVE_DIR=" + r.node(5), "OVS_RUNDIR=" + r.dir}, `
 		ip link add eth1 up type veth
-		for ip in 10.0.0.1 10.1.0.1 10.0.0.7 10.0.0.9; do ip address add $ip dev eth1; done
+		for ip in 10.0.0.1 10.1.0.1 10.0.0.9; do ip address add $ip dev eth1; done
 		"$HIVE" init --region ap-southeast-2 --node node1 --partitions 64 --bind 10.0.0.9`)
 	must(r.t, err)
 	must(r.t, os.WriteFile(r.dir+"/router.key", []byte("secret"), 0o600))
@@ -327,9 +329,9 @@ func (r *reader) network() {
 	r.run("hive cluster settings network.encrypted=true", there...)
 	r.run("hive cluster settings KEY=false", append(there, "KEY", "network.encrypted")...)
 	r.rejected("hive cluster settings network.driver=openvswitch", "Open vSwitch is not running", there...)
-	r.run("hive config peers=10.0.0.7", there...)
 	r.run("hive stop", there...)
 	r.run("hive config bind=10.0.0.9", append(there, "10.0.0.9", r.ips[4])...)
+	r.run("hive config peers=10.0.0.7", append(there, "10.0.0.7", r.ips[0])...)
 }
 
 var tokenID = regexp.MustCompile(`"id": ?"(\w+)"`)
@@ -374,6 +376,8 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 		must(t, os.Mkdir(r.dir+disk, 0o755))
 	}
 	r.run("hive init --region ap-southeast-2 --node node1 --disk /mnt/a --disk /mnt/b", "/mnt/", r.dir+"/", "--node node1", "--node node1 --partitions 64 --bind "+r.ips[0])
+	r.accounts()
+	r.network()
 	r.backup()
 	for i := 2; i <= 4; i++ {
 		r.join(i)
@@ -406,9 +410,7 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	r.run("hive debug bundle")
 
 	r.example("cloudwatch.md")
-	r.accounts()
 	r.inspect()
-	r.network()
 
 	r.run("hive key list")
 	r.run("hive key rotate gossip", "gossip", "gossip --yes")
