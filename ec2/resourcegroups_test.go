@@ -21,7 +21,9 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service"
 	"hive/service/iam"
+	"hive/service/tagging"
 )
 
 // entities is IAM over the same state.
@@ -31,7 +33,7 @@ func entities(r *rig) *iam.Service {
 
 func TestTaggedResourcesAreFoundByTagAndType(t *testing.T) {
 	r := newRig(t)
-	tagging := NewTagging(r.service, entities(r))
+	tagging := taggingAPI(r, entities(r))
 	volume := func(tags ...types.Tag) string {
 		out, err := r.Client.CreateVolume(t.Context(), &sdk.CreateVolumeInput{AvailabilityZone: str("us-test-1a"), Size: aws.Int32(1),
 			TagSpecifications: []types.TagSpecification{{ResourceType: types.ResourceTypeVolume, Tags: tags}}})
@@ -93,7 +95,7 @@ func TestTaggedResourcesAreFoundByTagAndType(t *testing.T) {
 
 func TestTagsGoToResourcesByARNAndFailuresAreToldForEach(t *testing.T) {
 	r := newRig(t)
-	tagging := NewTagging(r.service, entities(r))
+	tagging := taggingAPI(r, entities(r))
 	made, err := r.Client.CreateVolume(t.Context(), &sdk.CreateVolumeInput{AvailabilityZone: str("us-test-1a"), Size: aws.Int32(1)})
 	if err != nil {
 		t.Fatal(err)
@@ -158,68 +160,10 @@ func TestTagsGoToResourcesByARNAndFailuresAreToldForEach(t *testing.T) {
 	}
 }
 
-func TestBucketsHaveTagsToo(t *testing.T) {
-	r := newRig(t)
-	tagging := NewTagging(r.service, entities(r))
-	r.Must(&fsm.CreateBucket{Name: "i-0123456789abcdef0", Owner: ec2test.AliceID, Region: ec2test.Region, Created: 1, Tags: []fsm.Tag{{Key: "env", Value: "prod"}}})
-	const arn = "arn:aws:s3:::i-0123456789abcdef0"
-	find := func(types ...string) (found []string) {
-		out, err := tagging.GetResources(t.Context(), ec2test.Alice, &groups.GetResourcesInput{ResourceTypeFilters: types})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range out.ResourceTagMappingList {
-			found = append(found, fmt.Sprint(*m.ResourceARN, len(m.Tags)))
-		}
-		return found
-	}
-	for _, types := range [][]string{nil, {"s3"}, {"s3:bucket"}, {"ec2:instance", "s3:bucket"}} {
-		if got := find(types...); !slices.Equal(got, []string{arn + "1"}) {
-			t.Errorf("of types %v: %v", types, got)
-		}
-	}
-	if got := find("ec2"); got != nil {
-		t.Errorf("of EC2: %v", got)
-	}
-	tags, err := r.Client.DescribeTags(t.Context(), &sdk.DescribeTagsInput{})
-	if err != nil || len(tags.Tags) != 0 {
-		t.Errorf("EC2 tells of a bucket's tags: %+v %v", tags, err)
-	}
-	if _, err := r.Client.CreateTags(t.Context(), &sdk.CreateTagsInput{Resources: []string{arn}, Tags: []types.Tag{{Key: str("k"), Value: str("v")}}}); err == nil {
-		t.Error("EC2 tags a bucket")
-	}
-	out, err := tagging.TagResources(t.Context(), ec2test.Alice, &groups.TagResourcesInput{ResourceARNList: []string{arn, "arn:aws:s3:::none"}, Tags: map[string]string{"k": "v"}})
-	if err != nil || len(out.FailedResourcesMap) != 1 || out.FailedResourcesMap["arn:aws:s3:::none"].ErrorCode != grouptypes.ErrorCodeInvalidParameterException {
-		t.Errorf("%+v %v", out, err)
-	}
-	if got := find(); !slices.Equal(got, []string{arn + "2"}) {
-		t.Errorf("%v", got)
-	}
-	stolen, err := tagging.UntagResources(t.Context(), ec2test.Bob, &groups.UntagResourcesInput{ResourceARNList: []string{arn}, TagKeys: []string{"k"}})
-	if err != nil || len(stolen.FailedResourcesMap) != 1 {
-		t.Errorf("another account: %+v %v", stolen, err)
-	}
-}
-
-func TestWhatIsNamedByARNComesOnOnePage(t *testing.T) {
-	r := newRig(t)
-	tagging := NewTagging(r.service, entities(r))
-	var arns []string
-	for i := range maxNamedARNs {
-		name := fsm.BucketName(fmt.Sprintf("bucket-%03d", i))
-		r.Must(&fsm.CreateBucket{Name: name, Owner: ec2test.AliceID, Region: ec2test.Region, Created: 1, Tags: []fsm.Tag{{Key: "k"}}})
-		arns = append(arns, name.Resource())
-	}
-	out, err := tagging.GetResources(t.Context(), ec2test.Alice, &groups.GetResourcesInput{ResourceARNList: arns})
-	if err != nil || len(out.ResourceTagMappingList) != maxNamedARNs || *out.PaginationToken != "" {
-		t.Errorf("%d, %v", len(out.ResourceTagMappingList), err)
-	}
-}
-
 func TestWhatIAMHasIsTaggedByARN(t *testing.T) {
 	r := newRig(t)
 	users := entities(r)
-	tagging := NewTagging(r.service, users)
+	tagging := taggingAPI(r, users)
 	const trust = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Service":"ec2.amazonaws.com"},"Action":"sts:AssumeRole"}]}`
 	if _, err := users.CreateRole(t.Context(), ec2test.Alice, &awsiam.CreateRoleInput{RoleName: str("web"), Path: str("/svc/"), AssumeRolePolicyDocument: str(trust)}); err != nil {
 		t.Fatal(err)
@@ -258,4 +202,9 @@ func TestWhatIAMHasIsTaggedByARN(t *testing.T) {
 	if keys, err := tagging.GetTagKeys(t.Context(), ec2test.Alice, &groups.GetTagKeysInput{}); err != nil || len(keys.TagKeys) != 0 {
 		t.Errorf("%+v %v", keys, err)
 	}
+}
+
+func taggingAPI(r *rig, users *iam.Service) *tagging.Service {
+	env := service.Env{Region: ec2test.Region, Control: r.Group, Log: slog.New(slog.DiscardHandler)}
+	return tagging.New(env, tagging.Sources{"ec2": r.service, "iam": users})
 }

@@ -3,6 +3,7 @@ package ec2
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -134,4 +135,34 @@ func tagRows(v *fsm.View, owner fsm.AccountID) []tagRow {
 		}
 	}
 	return out
+}
+
+// taggedARN returns the ARN by which the Tagging API knows a resource, or "" if the id is not one of EC2.
+func (s *Service) taggedARN(owner fsm.AccountID, id string) string {
+	kind, ok := base.KindOf(id)
+	if !ok {
+		return ""
+	}
+	if kind.Prefix == "ami" || kind.Prefix == "snap" {
+		owner = ""
+	}
+	return "arn:aws:ec2:" + s.Region + ":" + string(owner) + ":" + kind.TagType + "/" + id
+}
+
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for id, x := range fsm.TaggedResources(v, owner) {
+		if arn := s.taggedARN(owner, id); arn != "" {
+			visit(arn, x.Tags)
+		}
+	}
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	_, id, _ := strings.Cut(arn, "/")
+	if s.taggedARN(base.Account(c), id) != arn {
+		return base.Bad("InvalidID", "The ID '%s' is not valid", arn)
+	}
+	return s.changeTags(ctx, c, []string{id}, nil, change.Command(base.Account(c), id))
 }

@@ -46,10 +46,11 @@ func putTags(w *Writer, account AccountID, resource string, tags []Tag) {
 	if len(tags) == 0 {
 		return
 	}
-	resourceTags.Put(w, resource, ResourceTags{Account: account, Resource: resource, Tags: mergeTags(nil, tags)})
+	resourceTags.Put(w, resource, ResourceTags{Account: account, Resource: resource, Tags: MergeTags(nil, tags)})
 }
 
-func mergeTags(have, add []Tag) []Tag {
+// MergeTags returns both lists in order of key. Tags in add replace those with the same key.
+func MergeTags(have, add []Tag) []Tag {
 	out := slices.Clone(have)
 	for _, t := range add {
 		if i := slices.IndexFunc(out, func(o Tag) bool { return o.Key == t.Key }); i >= 0 {
@@ -95,7 +96,7 @@ func (c *AddTags) Record(w *Writer) {
 	}
 }
 
-func (c *AddTags) apply(have []Tag) []Tag { return mergeTags(have, c.Tags) }
+func (c *AddTags) apply(have []Tag) []Tag { return MergeTags(have, c.Tags) }
 
 // RemoveTags removes tags from resources: those that match one of Tags, or all when Tags is empty.
 type RemoveTags struct {

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"crypto/rand"
+	"maps"
 	"time"
 
 	"hive/awsd"
@@ -46,17 +47,25 @@ import (
 	"hive/service/rbin"
 	"hive/service/route53"
 	"hive/service/ssm"
+	"hive/service/tagging"
 )
 
 // Service is the registration of an AWS service.
 type Service struct {
 	awsd.Service
 	Controllers []reconcile.Loop // run while the node serves
+	Tags        tagging.Sources  // its resources in the Tagging API
+}
+
+// WithTags adds a service's resources to the Tagging API. key is as in tagging.Sources.
+func (s Service) WithTags(key string, source tagging.Source) Service {
+	s.Tags[key] = source
+	return s
 }
 
 // Register returns the registration of a service without special routing.
 func Register(api *protocol.API, handlers protocol.Handlers, controllers ...reconcile.Loop) Service {
-	return Service{awsd.Service{API: api, Handlers: handlers}, controllers}
+	return Service{awsd.Service{API: api, Handlers: handlers}, controllers, tagging.Sources{}}
 }
 
 // platform is what the services are built on: the parts that the node itself also uses. A new service adds no field.
@@ -96,28 +105,36 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Env: env, Types: p.compute, Metrics: watch, Targets: balancing,
 		Compute: autoscaling.EC2{Env: env, Client: compute, Instances: p.compute, Grace: p.leaseGrace},
 	})
+	parameters := ssm.New(ssm.Config{Env: env, MayUseKey: p.who.mayUseKey("ssm")})
+	zones, bin := route53.New(env), rbin.New(env)
 	all := []Service{
 		p.s3(),
-		Register(iamapi.API(), iamapi.Bind(p.who.users)),
+		Register(iamapi.API(), iamapi.Bind(p.who.users)).WithTags("iam", p.who.users),
 		Register(stsapi.API(), stsapi.Bind(p.who.tokens)),
-		Register(ec2api.API(), compute.Handlers, p.imports.Controllers()...),
+		Register(ec2api.API(), compute.Handlers, p.imports.Controllers()...).WithTags("ec2", p.compute),
 		Register(ebsapi.API(), ebsapi.Bind(ebsdirect.New(p.compute.Core, p.compute, p.blocks))),
-		Register(route53api.API(), route53api.Bind(route53.New(env))),
+		Register(route53api.API(), route53api.Bind(zones)).WithTags("route53", zones),
 		Register(cloudtrailapi.API(), cloudtrailapi.Bind(p.trail)),
-		Register(ssmapi.API(), ssmapi.Bind(ssm.New(ssm.Config{Env: env, MayUseKey: p.who.mayUseKey("ssm")}))),
-		Register(kmsapi.API(), kmsapi.Bind(keys), keys.Controller()),
-		Register(cloudwatchapi.API(), cloudwatchapi.Bind(watch), watch.Controller(), watch.BucketController(p.bucketSizes)),
-		Register(autoscalingapi.API(), autoscalingapi.Bind(scaling), scaling.Controller()),
-		Register(dlmapi.API(), dlmapi.Bind(lifecycle), lifecycle.Controller()),
-		Register(elbapi.API(), elbapi.Bind(balancing), balancing.Controller()),
-		Register(rbinapi.API(), rbinapi.Bind(rbin.New(env))),
+		Register(ssmapi.API(), ssmapi.Bind(parameters)).WithTags("ssm", parameters),
+		Register(kmsapi.API(), kmsapi.Bind(keys), keys.Controller()).WithTags("kms", keys),
+		Register(cloudwatchapi.API(), cloudwatchapi.Bind(watch), watch.Controller(), watch.BucketController(p.bucketSizes)).
+			WithTags("cloudwatch", watch),
+		Register(autoscalingapi.API(), autoscalingapi.Bind(scaling), scaling.Controller()).
+			WithTags("autoscaling", scaling),
+		Register(dlmapi.API(), dlmapi.Bind(lifecycle), lifecycle.Controller()).WithTags("dlm", lifecycle),
+		Register(elbapi.API(), elbapi.Bind(balancing), balancing.Controller()).
+			WithTags("elasticloadbalancing", balancing),
+		Register(rbinapi.API(), rbinapi.Bind(bin)).WithTags("rbin", bin),
 		Register(instanceconnectapi.API(), instanceconnectapi.Bind(instanceconnect.New(env))),
-		Register(taggingapi.API(), taggingapi.Bind(ec2.NewTagging(p.compute, p.who.users))),
 	}
 	for _, build := range extra {
 		all = append(all, build(env))
 	}
-	return all
+	sources := tagging.Sources{}
+	for _, s := range all {
+		maps.Copy(sources, s.Tags)
+	}
+	return append(all, Register(taggingapi.API(), taggingapi.Bind(tagging.New(env, sources))))
 }
 
 // s3 registers S3, and S3 Control, which shares its signing name.
@@ -126,7 +143,7 @@ func (p platform) s3() Service {
 		*s3.Control
 		*batch.Service
 	}{s3.NewControl(p.objects), p.jobs}
-	return Service{Service: awsd.Service{
+	return Service{Tags: tagging.Sources{"s3": control.Control, "s3:job": p.jobs}, Service: awsd.Service{
 		API: s3api.API(), Handlers: p.objects.Handlers(), Denied: p.objects.Denied, Region: p.objects.BucketRegion,
 		CrossOrigin: p.objects.CrossOrigin, Website: p.objects.Website, AccessPoint: p.objects.AccessPoint,
 		Control: &awsd.Service{API: s3controlapi.API(), Handlers: s3controlapi.Bind(control)},

@@ -3,7 +3,6 @@ package s3
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -11,6 +10,7 @@ import (
 	control "github.com/aws/aws-sdk-go-v2/service/s3control/types"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/fsm"
 )
 
@@ -40,11 +40,7 @@ func (k *Control) ListTagsForResource(ctx context.Context, c *principal.Caller, 
 			return nil, err
 		}
 	}
-	out := &s3control.ListTagsForResourceOutput{Tags: []control.Tag{}}
-	for _, t := range tags {
-		out.Tags = append(out.Tags, control.Tag{Key: aws.String(t.Key), Value: aws.String(t.Value)})
-	}
-	return out, nil
+	return &s3control.ListTagsForResourceOutput{Tags: operation.Each(tags, controlTag)}, nil
 }
 
 // TagResource adds tags to a bucket or an access point. It replaces tags with the same key.
@@ -53,40 +49,13 @@ func (k *Control) TagResource(ctx context.Context, c *principal.Caller, in *s3co
 	if err != nil {
 		return nil, err
 	}
-	if k.isPoint(in.ResourceArn) {
-		return &s3control.TagResourceOutput{}, k.retag(ctx, c, in.AccountId, in.ResourceArn, func(have []fsm.Tag) ([]fsm.Tag, error) {
-			set := make([]control.Tag, 0, len(have)+len(tags))
-			for _, t := range have {
-				if !slices.ContainsFunc(tags, func(new fsm.Tag) bool { return new.Key == t.Key }) {
-					set = append(set, control.Tag{Key: aws.String(t.Key), Value: aws.String(t.Value)})
-				}
-			}
-			return controlTags(append(set, in.Tags...))
-		})
-	}
-	name, owner, err := k.tagged(ctx, c, in.ResourceArn, in.AccountId)
-	if err != nil {
-		return nil, err
-	}
-	return &s3control.TagResourceOutput{}, k.change(ctx, name, &fsm.AddTags{Account: owner, Resources: []string{name.Resource()}, Tags: tags})
+	return &s3control.TagResourceOutput{}, k.retag(ctx, c, in.AccountId, in.ResourceArn, operation.TagChange{Add: tags})
 }
 
 // UntagResource removes the tags with some keys from a bucket or an access point.
 func (k *Control) UntagResource(ctx context.Context, c *principal.Caller, in *s3control.UntagResourceInput) (*s3control.UntagResourceOutput, error) {
-	if k.isPoint(in.ResourceArn) {
-		return &s3control.UntagResourceOutput{}, k.retag(ctx, c, in.AccountId, in.ResourceArn, func(have []fsm.Tag) ([]fsm.Tag, error) {
-			return slices.DeleteFunc(have, func(t fsm.Tag) bool { return slices.Contains(in.TagKeys, t.Key) }), nil
-		})
-	}
-	name, owner, err := k.tagged(ctx, c, in.ResourceArn, in.AccountId)
-	if err != nil || len(in.TagKeys) == 0 { // no keys would mean all tags
-		return &s3control.UntagResourceOutput{}, err
-	}
-	cmd := &fsm.RemoveTags{Account: owner, Resources: []string{name.Resource()}}
-	for _, key := range in.TagKeys {
-		cmd.Tags = append(cmd.Tags, fsm.TagMatch{Key: key})
-	}
-	return &s3control.UntagResourceOutput{}, k.change(ctx, name, cmd)
+	change := operation.TagChange{Remove: in.TagKeys}
+	return &s3control.UntagResourceOutput{}, k.retag(ctx, c, in.AccountId, in.ResourceArn, change)
 }
 
 // isPoint reports whether an ARN is that of an access point in this region.
@@ -94,13 +63,43 @@ func (k *Control) isPoint(arn *string) bool {
 	return strings.HasPrefix(aws.ToString(arn), "arn:aws:s3:"+k.service.cfg.Region+":") && strings.Contains(*arn, ":accesspoint/")
 }
 
-// retag changes the tags of an access point.
-func (k *Control) retag(ctx context.Context, c *principal.Caller, account, arn *string, change func([]fsm.Tag) ([]fsm.Tag, error)) error {
+func controlTag(t fsm.Tag) control.Tag { return control.Tag{Key: &t.Key, Value: &t.Value} }
+
+// ListTagged implements tagging.Source.
+func (k *Control) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for id, x := range fsm.TaggedResources(v, owner) {
+		if strings.HasPrefix(id, bucketARN("")) {
+			visit(id, x.Tags)
+		}
+	}
+	for _, p := range fsm.AccessPoints.Scan(v, fsm.AccessPointKey(owner, "")) {
+		visit(p.Resource(k.service.cfg.Region), p.Tags)
+	}
+}
+
+// Retag implements tagging.Source.
+func (k *Control) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	if _, err := controlTags(operation.Each(change.Add, controlTag)); err != nil {
+		return err
+	}
+	return k.retag(ctx, c, &c.Account, &arn, change)
+}
+
+// retag changes the tags of an account's bucket or access point.
+func (k *Control) retag(ctx context.Context, c *principal.Caller, account, arn *string,
+	change operation.TagChange) error {
+	if !k.isPoint(arn) {
+		name, owner, err := k.tagged(ctx, c, arn, account)
+		if err != nil || len(change.Add)+len(change.Remove) == 0 {
+			return err
+		}
+		return k.change(ctx, name, change.Command(owner, name.Resource()))
+	}
 	return k.changePoint(ctx, c, account, arn, func(d *fsm.Draft, key string, p *fsm.AccessPoint) (err error) {
 		if p.Resource(k.service.cfg.Region) != *arn {
 			return accessDenied.with()
 		}
-		if p.Tags, err = change(p.Tags); err != nil {
+		if p.Tags, err = controlTags(operation.Each(change.Merge(p.Tags), controlTag)); err != nil {
 			return err
 		}
 		fsm.AccessPoints.Save(d, key, *p)

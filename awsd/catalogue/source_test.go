@@ -32,7 +32,6 @@ var owners = map[string][]string{
 	"awsd/auth":                     {"iam", "sts"},
 	"awsd/auth/access/denial.go":    nil,
 	"awsd/auth/access/authorize.go": nil,
-	"ec2/resourcegroups.go":         {"tagging"},
 	"ec2":                           {"ec2"},
 	"s3":                            {"s3"},
 }

@@ -3,11 +3,13 @@ package batch
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
 	"github.com/aws/aws-sdk-go-v2/service/s3control/types"
 
+	"hive/awsd/api/s3controlapi"
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
@@ -38,10 +40,7 @@ func (s *Service) GetJobTagging(ctx context.Context, c *principal.Caller, in *s3
 		if err != nil {
 			return err
 		}
-		out.Tags = out.Tags[:0]
-		for _, t := range fsm.TagsOf(v, string(j.ID)) {
-			out.Tags = append(out.Tags, types.S3Tag{Key: aws.String(t.Key), Value: aws.String(t.Value)})
-		}
+		out.Tags = operation.Each(fsm.TagsOf(v, string(j.ID)), tagOut)
 		return nil
 	})
 }
@@ -64,9 +63,36 @@ func (s *Service) setTags(ctx context.Context, c *principal.Caller, account, id 
 		return err
 	}
 	cmd := &fsm.SetTags{Account: fsm.AccountID(c.Account), Resource: idPrefix + aws.ToString(id), Tags: tags}
+	return s.proposeTags(ctx, cmd)
+}
+
+func (s *Service) proposeTags(ctx context.Context, cmd fsm.Command) error {
 	err := s.steps.Group.Propose(ctx, cmd)
 	if errors.Is(err, fsm.ErrLimit) {
 		return tooManyTags.with()
 	}
 	return worded(err)
+}
+
+func tagOut(t fsm.Tag) types.S3Tag { return types.S3Tag{Key: &t.Key, Value: &t.Value} }
+
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for _, x := range fsm.BatchJobs.By(v, fsm.ByAccount, string(owner)) {
+		visit(*arnOf(s.cfg.Region, &x), fsm.TagsOf(v, string(x.ID)))
+	}
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	_, id, _ := strings.Cut(arn, "/")
+	j := fsm.BatchJob{ID: fsm.BatchJobID(idPrefix + id), Account: fsm.AccountID(c.Account)}
+	if *arnOf(s.cfg.Region, &j) != arn {
+		return noSuchJob.with()
+	}
+	in := &s3control.PutJobTaggingInput{AccountId: &c.Account, JobId: &id, Tags: operation.Each(change.Add, tagOut)}
+	if err := change.Validate(s3controlapi.API(), "PutJobTagging", in); err != nil {
+		return err
+	}
+	return s.proposeTags(ctx, change.Command(j.Account, string(j.ID)))
 }

@@ -19,7 +19,7 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 	if err != nil {
 		return nil, err
 	}
-	tags, err := s.newTags(in.Tags)
+	tags, err := s.addTags(nil, in.Tags)
 	if err != nil {
 		return nil, err
 	}

@@ -18,32 +18,47 @@ import (
 // taggedType is the only type of resource that has tags here.
 const taggedType = "auto-scaling-group"
 
-// newTags checks the tags of a new group.
-func (s *Service) newTags(tags []types.Tag) ([]fsm.ScalingTag, error) {
-	return s.retag(nil, tags)
+func plainTag(t fsm.ScalingTag) fsm.Tag { return t.Tag }
+
+// retag changes the tags of a group. Keys that are not in propagate keep their PropagateAtLaunch.
+func (s *Service) retag(have []fsm.ScalingTag, change operation.TagChange,
+	propagate map[string]bool) ([]fsm.ScalingTag, error) {
+	tags, err := s.steps.Retag(operation.Each(have, plainTag), change)
+	return operation.Each(tags, func(t fsm.Tag) fsm.ScalingTag {
+		on, set := propagate[t.Key]
+		was := slices.ContainsFunc(have, func(o fsm.ScalingTag) bool { return o.Propagate && o.Tag.Key == t.Key })
+		return fsm.ScalingTag{Tag: t, Propagate: on || !set && was}
+	}), err
 }
 
-// retag returns tags with further ones, which replace those of the same key.
-func (s *Service) retag(have []fsm.ScalingTag, more []types.Tag) ([]fsm.ScalingTag, error) {
-	var given, all []fsm.Tag
-	out := slices.Clone(have)
-	for _, t := range more {
-		tag := fsm.ScalingTag{Tag: fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)}, Propagate: aws.ToBool(t.PropagateAtLaunch)}
-		given = append(given, tag.Tag)
-		out = append(slices.DeleteFunc(out, func(o fsm.ScalingTag) bool { return o.Tag.Key == tag.Tag.Key }), tag)
+func (s *Service) addTags(have []fsm.ScalingTag, tags []types.Tag) ([]fsm.ScalingTag, error) {
+	change, propagate := operation.TagChange{}, map[string]bool{}
+	for _, t := range tags {
+		change.Add = append(change.Add, fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)})
+		propagate[aws.ToString(t.Key)] = aws.ToBool(t.PropagateAtLaunch)
 	}
-	codes := &s.steps.Service.Parameters
-	if err := operation.CheckTags(codes, given); err != nil {
-		return nil, err
+	return s.retag(have, change, propagate)
+}
+
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for _, x := range fsm.ScalingGroups.By(v, fsm.ByAccount, string(owner)) {
+		visit(x.ARN(s.cfg.Region), operation.Each(x.Tags, plainTag))
 	}
-	for _, t := range out {
-		all = append(all, t.Tag)
-	}
-	if err := operation.CheckTags(codes, all); err != nil { // how many they are together
-		return nil, err
-	}
-	slices.SortFunc(out, func(a, b fsm.ScalingTag) int { return strings.Compare(a.Tag.Key, b.Tag.Key) })
-	return out, nil
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	_, name, _ := strings.Cut(arn, "/")
+	return s.change(ctx, func(d *fsm.Draft) (err error) {
+		g, ok := fsm.ScalingGroups.Read(d, fsm.ScalingGroupKey(account(c), name))
+		if !ok || g.ARN(s.cfg.Region) != arn {
+			return invalid("AutoScalingGroup not found - AutoScaling Group %s not found", name)
+		}
+		g.Tags, err = s.retag(g.Tags, change, nil)
+		fsm.ScalingGroups.Save(d, g.Key(), g)
+		return err
+	})
 }
 
 func tagOut(group string, t fsm.ScalingTag) types.TagDescription {
@@ -81,7 +96,7 @@ func (s *Service) changeTags(ctx context.Context, c *principal.Caller, tags []ty
 
 // CreateOrUpdateTags gives tags to groups. Instances that run already do not get them.
 func (s *Service) CreateOrUpdateTags(ctx context.Context, c *principal.Caller, in *sdk.CreateOrUpdateTagsInput) (*sdk.CreateOrUpdateTagsOutput, error) {
-	return &sdk.CreateOrUpdateTagsOutput{}, s.changeTags(ctx, c, in.Tags, s.retag)
+	return &sdk.CreateOrUpdateTagsOutput{}, s.changeTags(ctx, c, in.Tags, s.addTags)
 }
 
 // DeleteTags takes tags from groups. A value that is given has to match.

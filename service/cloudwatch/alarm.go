@@ -38,7 +38,7 @@ func (s *Service) PutMetricAlarm(ctx context.Context, c *principal.Caller, in *s
 	if err := s.checkAlarm(ctx, c, in); err != nil {
 		return nil, err
 	}
-	tags, err := tagsOf(in.Tags)
+	tags, err := s.steps.Retag(nil, adding(in.Tags))
 	if err != nil {
 		return nil, err
 	}
@@ -242,13 +242,12 @@ func (s *Service) SetAlarmState(ctx context.Context, c *principal.Caller, in *sd
 	})
 }
 
-// tagsOf checks and returns the tags of a request.
-func tagsOf(tags []types.Tag) ([]fsm.Tag, error) {
-	var out []fsm.Tag
-	for _, t := range tags {
-		out = append(out, fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)})
-	}
-	return out, operation.CheckTags(&protocol.Parameters{InvalidCode: "InvalidParameterValue", MissingCode: "MissingParameter", UnsupportedCode: "InvalidParameterValue", TagsCode: "InvalidParameterValue"}, out)
+func tagIn(t types.Tag) fsm.Tag {
+	return fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)}
+}
+
+func adding(tags []types.Tag) operation.TagChange {
+	return operation.TagChange{Add: operation.Each(tags, tagIn)}
 }
 
 // alarmName returns the name in an alarm's ARN.
@@ -264,17 +263,25 @@ func noAlarm(arn string) *protocol.Error {
 	return protocol.Errorf(404, "ResourceNotFoundException", "The alarm with the ARN %s does not exist.", arn)
 }
 
-func (s *Service) retag(ctx context.Context, c *principal.Caller, arn string, change func([]fsm.Tag) ([]fsm.Tag, error)) error {
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for _, x := range fsm.Alarms.By(v, fsm.ByAccount, string(owner)) {
+		visit(x.ARN(s.cfg.Region), x.Tags)
+	}
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	name, ok := alarmName(c, arn)
 	if !ok {
 		return noAlarm(arn)
 	}
 	return s.change(ctx, func(d *fsm.Draft) (err error) {
 		x, ok := fsm.Alarms.Read(d, fsm.AlarmKey(account(c), name))
-		if !ok {
+		if !ok || x.ARN(s.cfg.Region) != arn {
 			return noAlarm(arn)
 		}
-		if x.Tags, err = change(slices.Clone(x.Tags)); err != nil {
+		if x.Tags, err = s.steps.Retag(x.Tags, change); err != nil {
 			return err
 		}
 		fsm.Alarms.Save(d, fsm.AlarmKey(x.Account, x.Name), x)
@@ -284,26 +291,12 @@ func (s *Service) retag(ctx context.Context, c *principal.Caller, arn string, ch
 
 // TagResource gives tags to an alarm.
 func (s *Service) TagResource(ctx context.Context, c *principal.Caller, in *sdk.TagResourceInput) (*sdk.TagResourceOutput, error) {
-	tags, err := tagsOf(in.Tags)
-	if err != nil {
-		return nil, err
-	}
-	return &sdk.TagResourceOutput{}, s.retag(ctx, c, *in.ResourceARN, func(have []fsm.Tag) ([]fsm.Tag, error) {
-		have = slices.DeleteFunc(have, func(t fsm.Tag) bool {
-			return slices.ContainsFunc(tags, func(o fsm.Tag) bool { return o.Key == t.Key })
-		})
-		if have = append(have, tags...); len(have) > fsm.MaxResourceTags {
-			return nil, invalid("The collection Tags must not have a size greater than %d.", fsm.MaxResourceTags)
-		}
-		return have, nil
-	})
+	return &sdk.TagResourceOutput{}, s.Retag(ctx, c, *in.ResourceARN, adding(in.Tags))
 }
 
 // UntagResource takes tags from an alarm.
 func (s *Service) UntagResource(ctx context.Context, c *principal.Caller, in *sdk.UntagResourceInput) (*sdk.UntagResourceOutput, error) {
-	return &sdk.UntagResourceOutput{}, s.retag(ctx, c, *in.ResourceARN, func(have []fsm.Tag) ([]fsm.Tag, error) {
-		return slices.DeleteFunc(have, func(t fsm.Tag) bool { return slices.Contains(in.TagKeys, t.Key) }), nil
-	})
+	return &sdk.UntagResourceOutput{}, s.Retag(ctx, c, *in.ResourceARN, operation.TagChange{Remove: in.TagKeys})
 }
 
 // ListTagsForResource returns the tags of an alarm.

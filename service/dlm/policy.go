@@ -46,7 +46,7 @@ func (s *Service) CreateLifecyclePolicy(ctx context.Context, c *principal.Caller
 	if err := checkRole(c, *in.ExecutionRoleArn); err != nil {
 		return nil, err
 	}
-	tags, err := retag(nil, in.Tags)
+	tags, err := s.steps.Retag(nil, adding(in.Tags))
 	if err != nil {
 		return nil, err
 	}

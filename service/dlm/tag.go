@@ -2,8 +2,6 @@ package dlm
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strings"
 
 	sdk "github.com/aws/aws-sdk-go-v2/service/dlm"
@@ -14,19 +12,8 @@ import (
 	"hive/fsm"
 )
 
-// retag returns tags with further ones, which replace those of the same key. They are in order of key.
-func retag(have []fsm.Tag, more map[string]string) ([]fsm.Tag, error) {
-	all := map[string]string{}
-	for _, t := range have {
-		all[t.Key] = t.Value
-	}
-	maps.Copy(all, more)
-	var out []fsm.Tag
-	for _, key := range slices.Sorted(maps.Keys(all)) {
-		out = append(out, fsm.Tag{Key: key, Value: all[key]})
-	}
-	codes := dlmapi.API().Service.Parameters
-	return out, operation.CheckTags(&codes, out)
+func adding(tags map[string]string) operation.TagChange {
+	return operation.TagChange{Add: operation.TagsFromMap(tags)}
 }
 
 func tagsOut(tags []fsm.Tag) map[string]string {
@@ -46,14 +33,25 @@ func (s *Service) named(c *principal.Caller, arn string) string {
 	return id
 }
 
-// changeTags changes the tags of a policy.
-func (s *Service) changeTags(ctx context.Context, c *principal.Caller, arn string, change func([]fsm.Tag) ([]fsm.Tag, error)) error {
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for _, x := range fsm.SnapshotPolicies.By(v, fsm.ByAccount, string(owner)) {
+		visit(x.ARN(s.cfg.Region), x.Tags)
+	}
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	in := &sdk.TagResourceInput{ResourceArn: &arn, Tags: tagsOut(change.Add)}
+	if err := change.Validate(dlmapi.API(), "TagResource", in); err != nil {
+		return err
+	}
 	return s.change(ctx, func(d *fsm.Draft) error {
 		x, err := policy(d, c, s.named(c, arn))
 		if err != nil {
 			return err
 		}
-		if x.Tags, err = change(x.Tags); err != nil {
+		if x.Tags, err = s.steps.Retag(x.Tags, change); err != nil {
 			return err
 		}
 		fsm.SnapshotPolicies.Save(d, x.ID, x)
@@ -63,14 +61,12 @@ func (s *Service) changeTags(ctx context.Context, c *principal.Caller, arn strin
 
 // TagResource gives tags to a policy.
 func (s *Service) TagResource(ctx context.Context, c *principal.Caller, in *sdk.TagResourceInput) (*sdk.TagResourceOutput, error) {
-	return &sdk.TagResourceOutput{}, s.changeTags(ctx, c, *in.ResourceArn, func(have []fsm.Tag) ([]fsm.Tag, error) { return retag(have, in.Tags) })
+	return &sdk.TagResourceOutput{}, s.Retag(ctx, c, *in.ResourceArn, adding(in.Tags))
 }
 
 // UntagResource takes tags from a policy.
 func (s *Service) UntagResource(ctx context.Context, c *principal.Caller, in *sdk.UntagResourceInput) (*sdk.UntagResourceOutput, error) {
-	return &sdk.UntagResourceOutput{}, s.changeTags(ctx, c, *in.ResourceArn, func(have []fsm.Tag) ([]fsm.Tag, error) {
-		return slices.DeleteFunc(slices.Clone(have), func(t fsm.Tag) bool { return slices.Contains(in.TagKeys, t.Key) }), nil
-	})
+	return &sdk.UntagResourceOutput{}, s.Retag(ctx, c, *in.ResourceArn, operation.TagChange{Remove: in.TagKeys})
 }
 
 // ListTagsForResource lists the tags of a policy.

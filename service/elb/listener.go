@@ -31,7 +31,7 @@ func (s *Service) CreateListener(ctx context.Context, c *principal.Caller, in *s
 	case in.Protocol == "":
 		return nil, invalid("A listener protocol must be specified")
 	}
-	tags, err := s.retag(nil, in.Tags)
+	tags, err := s.retag(nil, adding(in.Tags))
 	if err != nil {
 		return nil, err
 	}

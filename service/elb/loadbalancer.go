@@ -37,7 +37,7 @@ func (s *Service) CreateLoadBalancer(ctx context.Context, c *principal.Caller, i
 	if err := checkName("load balancer", *in.Name); err != nil {
 		return nil, err
 	}
-	tags, err := s.retag(nil, in.Tags)
+	tags, err := s.retag(nil, adding(in.Tags))
 	if err != nil {
 		return nil, err
 	}

@@ -9,28 +9,30 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
+	"hive/awsd/api/elbapi"
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
 )
 
-// retag returns tags with further ones, which replace those of the same key.
-func (s *Service) retag(have []fsm.Tag, more []types.Tag) ([]fsm.Tag, error) {
-	given := operation.Each(more, func(t types.Tag) fsm.Tag { return fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)} })
-	for i, t := range given {
-		if slices.ContainsFunc(given[:i], func(o fsm.Tag) bool { return o.Key == t.Key }) {
+func tagIn(t types.Tag) fsm.Tag {
+	return fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)}
+}
+
+func tagOut(t fsm.Tag) types.Tag { return types.Tag{Key: &t.Key, Value: &t.Value} }
+
+func adding(tags []types.Tag) operation.TagChange {
+	return operation.TagChange{Add: operation.Each(tags, tagIn)}
+}
+
+// retag is Steps.Retag with this service's own error for duplicate keys.
+func (s *Service) retag(have []fsm.Tag, change operation.TagChange) ([]fsm.Tag, error) {
+	for i, t := range change.Add {
+		if slices.ContainsFunc(change.Add[:i], func(o fsm.Tag) bool { return o.Key == t.Key }) {
 			return nil, bad("DuplicateTagKeys", "The tag key '%s' was specified more than once", t.Key)
 		}
 	}
-	out := slices.DeleteFunc(slices.Clone(have), func(o fsm.Tag) bool {
-		return slices.ContainsFunc(given, func(t fsm.Tag) bool { return o.Key == t.Key })
-	})
-	out = append(out, given...)
-	if err := operation.CheckTags(&s.steps.Service.Parameters, out); err != nil {
-		return nil, err
-	}
-	slices.SortFunc(out, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
-	return out, nil
+	return s.steps.Retag(have, change)
 }
 
 // tagged is a resource that has tags. save adds it to the decision with other ones.
@@ -81,7 +83,7 @@ func (b *taggedBy) own(x fsm.LoadBalancer) *fsm.LoadBalancer {
 }
 
 // changeTags changes the tags of resources, of all or of none.
-func (s *Service) changeTags(ctx context.Context, c *principal.Caller, arns []string, change func([]fsm.Tag) ([]fsm.Tag, error)) error {
+func (s *Service) changeTags(ctx context.Context, c *principal.Caller, arns []string, change operation.TagChange) error {
 	arns = slices.Clone(arns)
 	slices.Sort(arns)
 	return s.change(ctx, func(d *fsm.Draft) error {
@@ -91,7 +93,7 @@ func (s *Service) changeTags(ctx context.Context, c *principal.Caller, arns []st
 			if err != nil {
 				return err
 			}
-			tags, err := change(x.tags)
+			tags, err := s.retag(x.tags, change)
 			if err != nil {
 				return err
 			}
@@ -106,14 +108,12 @@ func (s *Service) changeTags(ctx context.Context, c *principal.Caller, arns []st
 
 // AddTags gives tags to load balancers, target groups and listeners.
 func (s *Service) AddTags(ctx context.Context, c *principal.Caller, in *sdk.AddTagsInput) (*sdk.AddTagsOutput, error) {
-	return &sdk.AddTagsOutput{}, s.changeTags(ctx, c, in.ResourceArns, func(have []fsm.Tag) ([]fsm.Tag, error) { return s.retag(have, in.Tags) })
+	return &sdk.AddTagsOutput{}, s.changeTags(ctx, c, in.ResourceArns, adding(in.Tags))
 }
 
 // RemoveTags takes tags from load balancers, target groups and listeners.
 func (s *Service) RemoveTags(ctx context.Context, c *principal.Caller, in *sdk.RemoveTagsInput) (*sdk.RemoveTagsOutput, error) {
-	return &sdk.RemoveTagsOutput{}, s.changeTags(ctx, c, in.ResourceArns, func(have []fsm.Tag) ([]fsm.Tag, error) {
-		return slices.DeleteFunc(slices.Clone(have), func(t fsm.Tag) bool { return slices.Contains(in.TagKeys, t.Key) }), nil
-	})
+	return &sdk.RemoveTagsOutput{}, s.changeTags(ctx, c, in.ResourceArns, operation.TagChange{Remove: in.TagKeys})
 }
 
 // maxDescribed is how many resources DescribeTags describes at once, as in AWS.
@@ -133,10 +133,31 @@ func (s *Service) DescribeTags(ctx context.Context, c *principal.Caller, in *sdk
 			if err != nil {
 				return err
 			}
-			out.TagDescriptions = append(out.TagDescriptions, types.TagDescription{ResourceArn: &arn, Tags: operation.Each(x.tags, func(t fsm.Tag) types.Tag {
-				return types.Tag{Key: &t.Key, Value: &t.Value}
-			})})
+			out.TagDescriptions = append(out.TagDescriptions,
+				types.TagDescription{ResourceArn: &arn, Tags: operation.Each(x.tags, tagOut)})
 		}
 		return nil
 	})
+}
+
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for _, x := range fsm.LoadBalancers.By(v, fsm.ByAccount, string(owner)) {
+		visit(x.ARN(s.cfg.Region), x.Tags)
+		for _, l := range x.Listeners {
+			visit(x.ListenerARN(s.cfg.Region, l), l.Tags)
+		}
+	}
+	for _, x := range fsm.TargetGroups.By(v, fsm.ByAccount, string(owner)) {
+		visit(x.ARN(s.cfg.Region), x.Tags)
+	}
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	in := &sdk.AddTagsInput{ResourceArns: []string{arn}, Tags: operation.Each(change.Add, tagOut)}
+	if err := change.Validate(elbapi.API(), "AddTags", in); err != nil {
+		return err
+	}
+	return s.changeTags(ctx, c, in.ResourceArns, change)
 }

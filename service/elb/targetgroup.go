@@ -79,7 +79,7 @@ func (s *Service) groupAsked(c *principal.Caller, in *sdk.CreateTargetGroupInput
 	x = fsm.TargetGroup{
 		Account: account(c), Name: *in.Name, VPC: fsm.VPCID(*in.VpcId), Protocol: string(in.Protocol), Port: uint16(*in.Port), Addresses: in.TargetType == types.TargetTypeEnumIp,
 	}
-	if x.Tags, err = s.retag(nil, in.Tags); err != nil {
+	if x.Tags, err = s.retag(nil, adding(in.Tags)); err != nil {
 		return x, err
 	}
 	x.Check, err = checkAsked(fsm.HealthCheck{}, healthCheckAsked{

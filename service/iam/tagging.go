@@ -2,47 +2,38 @@ package iam
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"hive/awsd/auth/param"
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/fsm"
 )
 
-// Tagged returns the tags of an account's IAM resources by ARN, as the Resource Groups Tagging API lists them. That API does not
-// include users and roles. Source: "Services that support the Resource Groups Tagging API".
-func (s *Service) Tagged(v *fsm.View, account fsm.AccountID) map[string][]fsm.Tag {
-	out := map[string][]fsm.Tag{}
-	note := func(arn string, tags []fsm.Tag) bool {
-		if len(tags) > 0 {
-			out[arn] = slices.SortedFunc(slices.Values(tags), func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
-		}
-		return true
-	}
+// ListTagged implements tagging.Source. As in AWS, users and roles can be tagged through that API but are not listed.
+// Source: "Services that support the Resource Groups Tagging API".
+func (s *Service) ListTagged(v *fsm.View, account fsm.AccountID, visit func(string, []fsm.Tag)) {
+	note := func(arn string, tags []fsm.Tag) bool { visit(arn, tags); return true }
 	fsm.ManagedPoliciesFrom(v, account, "", func(p fsm.ManagedPolicy) bool { return note(p.ARN(), p.Tags) })
 	fsm.InstanceProfilesFrom(v, account, "", func(p fsm.InstanceProfile) bool { return note(p.ARN(), p.Tags) })
 	fsm.MFADevicesFrom(v, account, "", func(d fsm.MFADevice) bool { return note(d.Serial(), d.Tags) })
 	for _, p := range fsm.OIDCProvidersOf(v, account) {
-		note(p.ARN(), p.Tags)
+		visit(p.ARN(), p.Tags)
 	}
 	for _, p := range fsm.SAMLProvidersOf(v, account) {
-		note(p.ARN(), p.Tags)
+		visit(p.ARN(), p.Tags)
 	}
 	for _, c := range fsm.ServerCertificatesOf(v, account) {
-		note(c.ARN(), c.Tags)
+		visit(c.ARN(), c.Tags)
 	}
-	return out
 }
 
-// TagARN adds tags to the resource of the caller's account with exactly that ARN, including its path.
-func (s *Service) TagARN(ctx context.Context, c *principal.Caller, arn string, tags []fsm.Tag) error {
-	return s.tag(ctx, c, arnTags(c, arn, "TagPolicy"), tagsOut(tags))
-}
-
-// UntagARN removes tags from the resource that TagARN would tag.
-func (s *Service) UntagARN(ctx context.Context, c *principal.Caller, arn string, keys []string) error {
-	return s.untag(ctx, c, arnTags(c, arn, "UntagPolicy"), keys)
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	if len(change.Remove) > 0 {
+		return s.untag(ctx, c, arnTags(c, arn, "UntagPolicy"), change.Remove)
+	}
+	return s.tag(ctx, c, arnTags(c, arn, "TagPolicy"), tagsOut(change.Add))
 }
 
 // arnTags finds the resource with exactly that ARN. The path must match too, because the permission was checked for the whole ARN.

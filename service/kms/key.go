@@ -3,15 +3,16 @@
 package kms
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"hive/awsd/api/kmsapi"
 	"hive/awsd/auth/policy"
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
@@ -47,7 +48,7 @@ func (s *Service) CreateKey(ctx context.Context, c *principal.Caller, in *sdk.Cr
 	if err := checkNewKey(in); err != nil {
 		return nil, err
 	}
-	tags, err := tagsOf(in.Tags)
+	tags, err := s.steps.Retag(nil, adding(in.Tags))
 	if err != nil {
 		return nil, err
 	}
@@ -208,42 +209,46 @@ func (s *Service) CancelKeyDeletion(ctx context.Context, c *principal.Caller, in
 	return &sdk.CancelKeyDeletionOutput{KeyId: s.keyARN(&x)}, nil
 }
 
-// tagsOf checks and returns the tags of a request.
-func tagsOf(tags []types.Tag) ([]fsm.Tag, error) {
-	var out []fsm.Tag
-	for _, t := range tags {
-		out = append(out, fsm.Tag{Key: aws.ToString(t.TagKey), Value: aws.ToString(t.TagValue)})
+func tagIn(t types.Tag) fsm.Tag {
+	return fsm.Tag{Key: aws.ToString(t.TagKey), Value: aws.ToString(t.TagValue)}
+}
+
+func adding(tags []types.Tag) operation.TagChange {
+	return operation.TagChange{Add: operation.Each(tags, tagIn)}
+}
+
+func (s *Service) changeTags(ctx context.Context, c *principal.Caller, id *string, change operation.TagChange) error {
+	_, err := s.change(ctx, c, id, func(_ *fsm.Draft, x *fsm.CustomerKey) (_ bool, err error) {
+		x.Tags, err = s.steps.Retag(x.Tags, change)
+		return true, cmp.Or(err, s.notPending(x))
+	})
+	return err
+}
+
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for _, x := range fsm.CustomerKeys.By(v, fsm.ByAccount, string(owner)) {
+		visit(*s.keyARN(&x), x.Tags)
 	}
-	codes := kmsapi.API().Service.Parameters
-	return out, operation.CheckTags(&codes, out)
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	id := strings.TrimPrefix(arn, *s.arn(account(c), "key/"))
+	if strings.ContainsAny(id, ":/") { // an alias would bypass the key's policy
+		return s.notFound(c, arn)
+	}
+	return s.changeTags(ctx, c, &id, change)
 }
 
 // TagResource gives tags to a key.
 func (s *Service) TagResource(ctx context.Context, c *principal.Caller, in *sdk.TagResourceInput) (*sdk.TagResourceOutput, error) {
-	tags, err := tagsOf(in.Tags)
-	if err != nil {
-		return nil, err
-	}
-	_, err = s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
-		have := slices.DeleteFunc(slices.Clone(x.Tags), func(t fsm.Tag) bool {
-			return slices.ContainsFunc(tags, func(o fsm.Tag) bool { return o.Key == t.Key })
-		})
-		if x.Tags = append(have, tags...); len(x.Tags) > fsm.MaxResourceTags {
-			codes := kmsapi.API().Service.Parameters
-			return false, codes.ManyTags(fsm.MaxResourceTags)
-		}
-		return true, s.notPending(x)
-	})
-	return &sdk.TagResourceOutput{}, err
+	return &sdk.TagResourceOutput{}, s.changeTags(ctx, c, in.KeyId, adding(in.Tags))
 }
 
 // UntagResource takes tags from a key.
 func (s *Service) UntagResource(ctx context.Context, c *principal.Caller, in *sdk.UntagResourceInput) (*sdk.UntagResourceOutput, error) {
-	_, err := s.change(ctx, c, in.KeyId, func(_ *fsm.Draft, x *fsm.CustomerKey) (bool, error) {
-		x.Tags = slices.DeleteFunc(slices.Clone(x.Tags), func(t fsm.Tag) bool { return slices.Contains(in.TagKeys, t.Key) })
-		return true, s.notPending(x)
-	})
-	return &sdk.UntagResourceOutput{}, err
+	return &sdk.UntagResourceOutput{}, s.changeTags(ctx, c, in.KeyId, operation.TagChange{Remove: in.TagKeys})
 }
 
 // ListResourceTags lists the tags of a key.

@@ -115,7 +115,7 @@ func (s *Service) CreateRule(ctx context.Context, c *principal.Caller, in *sdk.C
 	if x.Type, err = resourceNamed(in.ResourceType); err != nil {
 		return nil, err
 	}
-	if x.Tags, err = retag(nil, in.Tags); err != nil {
+	if x.Tags, err = s.steps.Retag(nil, adding(in.Tags)); err != nil {
 		return nil, err
 	}
 	if in.LockConfiguration != nil {

@@ -2,7 +2,6 @@ package rbin
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	sdk "github.com/aws/aws-sdk-go-v2/service/rbin"
@@ -14,16 +13,10 @@ import (
 	"hive/fsm"
 )
 
-// retag returns tags with further ones, which replace those of the same key.
-func retag(have []fsm.Tag, more []types.Tag) ([]fsm.Tag, error) {
-	out := slices.DeleteFunc(slices.Clone(have), func(t fsm.Tag) bool {
-		return slices.ContainsFunc(more, func(o types.Tag) bool { return *o.Key == t.Key })
-	})
-	for _, t := range more {
-		out = append(out, fsm.Tag{Key: *t.Key, Value: *t.Value})
-	}
-	operation.SortByKey(out, func(t fsm.Tag) string { return t.Key })
-	return out, operation.CheckTags(&rbinapi.API().Service.Parameters, out)
+func tagIn(t types.Tag) fsm.Tag { return fsm.Tag{Key: *t.Key, Value: *t.Value} }
+
+func adding(tags []types.Tag) operation.TagChange {
+	return operation.TagChange{Add: operation.Each(tags, tagIn)}
 }
 
 func tagsOut(tags []fsm.Tag) []types.Tag {
@@ -37,24 +30,36 @@ func (s *Service) named(c *principal.Caller, arn string) string {
 
 // TagResource gives tags to a rule, also to a locked one.
 func (s *Service) TagResource(ctx context.Context, c *principal.Caller, in *sdk.TagResourceInput) (*sdk.TagResourceOutput, error) {
-	_, err := s.change(ctx, c, s.named(c, *in.ResourceArn), func(_ *fsm.Draft, x *fsm.RetentionRule) (err error) {
-		x.Tags, err = retag(x.Tags, in.Tags)
-		return err
-	})
-	return &sdk.TagResourceOutput{}, err
+	return &sdk.TagResourceOutput{}, s.Retag(ctx, c, *in.ResourceArn, adding(in.Tags))
 }
 
 // UntagResource takes tags from a rule.
 func (s *Service) UntagResource(ctx context.Context, c *principal.Caller, in *sdk.UntagResourceInput) (*sdk.UntagResourceOutput, error) {
-	_, err := s.change(ctx, c, s.named(c, *in.ResourceArn), func(_ *fsm.Draft, x *fsm.RetentionRule) error {
-		x.Tags = slices.DeleteFunc(x.Tags, func(t fsm.Tag) bool { return slices.Contains(in.TagKeys, t.Key) })
-		return nil
-	})
-	return &sdk.UntagResourceOutput{}, err
+	return &sdk.UntagResourceOutput{}, s.Retag(ctx, c, *in.ResourceArn, operation.TagChange{Remove: in.TagKeys})
 }
 
 // ListTagsForResource lists the tags of a rule.
 func (s *Service) ListTagsForResource(ctx context.Context, c *principal.Caller, in *sdk.ListTagsForResourceInput) (*sdk.ListTagsForResourceOutput, error) {
 	x, err := s.read(ctx, c, s.named(c, *in.ResourceArn))
 	return &sdk.ListTagsForResourceOutput{Tags: tagsOut(x.Tags)}, err
+}
+
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for _, x := range fsm.RetentionRules.By(v, fsm.ByAccount, string(owner)) {
+		visit(x.ARN(s.cfg.Region), x.Tags)
+	}
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	in := &sdk.TagResourceInput{ResourceArn: &arn, Tags: tagsOut(change.Add)}
+	if err := change.Validate(rbinapi.API(), "TagResource", in); err != nil {
+		return err
+	}
+	_, err := s.change(ctx, c, s.named(c, arn), func(_ *fsm.Draft, x *fsm.RetentionRule) (err error) {
+		x.Tags, err = s.steps.Retag(x.Tags, change)
+		return err
+	})
+	return err
 }

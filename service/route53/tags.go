@@ -2,13 +2,13 @@ package route53
 
 import (
 	"context"
-	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/route53"
 	"github.com/aws/aws-sdk-go-v2/service/route53/types"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/fsm"
 )
 
@@ -28,26 +28,8 @@ func (s *Service) ChangeTagsForResource(ctx context.Context, c *principal.Caller
 	if err := onlyZones(in.ResourceType); err != nil {
 		return nil, err
 	}
-	_, err := s.change(ctx, c, nil, func(d *fsm.Draft) error {
-		z, err := zone(d, c, in.ResourceId)
-		if err != nil {
-			return err
-		}
-		remove := slices.Clone(in.RemoveTagKeys)
-		for _, tag := range in.AddTags {
-			remove = append(remove, aws.ToString(tag.Key))
-		}
-		z.Tags = slices.DeleteFunc(z.Tags, func(tag fsm.Tag) bool { return slices.Contains(remove, tag.Key) })
-		for _, tag := range in.AddTags {
-			z.Tags = append(z.Tags, fsm.Tag{Key: aws.ToString(tag.Key), Value: aws.ToString(tag.Value)})
-		}
-		if len(z.Tags) > maxTags {
-			return invalid("A hosted zone can have at most %d tags.", maxTags)
-		}
-		fsm.HostedZones.Save(d, fsm.HostedZoneKey(z.Account, z.ID), z)
-		return nil
-	})
-	return &sdk.ChangeTagsForResourceOutput{}, err
+	change := operation.TagChange{Add: operation.Each(in.AddTags, tagIn), Remove: in.RemoveTagKeys}
+	return &sdk.ChangeTagsForResourceOutput{}, s.Retag(ctx, c, zoneARN+bare(in.ResourceId), change)
 }
 
 func tagsOut(z fsm.HostedZone) types.ResourceTagSet {
@@ -85,4 +67,34 @@ func (s *Service) ListTagsForResources(ctx context.Context, c *principal.Caller,
 		out.ResourceTagSets = append(out.ResourceTagSets, tagsOut(z))
 	}
 	return out, nil
+}
+
+func tagIn(t types.Tag) fsm.Tag {
+	return fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)}
+}
+
+// zoneARN is the ARN of a hosted zone without its id.
+const zoneARN = "arn:aws:route53:::hostedzone/"
+
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for _, z := range fsm.HostedZones.Scan(v, fsm.HostedZoneKey(owner, "")) {
+		visit(zoneARN+string(z.ID), z.Tags)
+	}
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	_, err := s.change(ctx, c, nil, func(d *fsm.Draft) error {
+		z, err := zone(d, c, &arn)
+		if err != nil || zoneARN+string(z.ID) != arn {
+			return noZone(&arn)
+		}
+		if z.Tags = change.Merge(z.Tags); len(z.Tags) > maxTags {
+			return invalid("A hosted zone can have at most %d tags.", maxTags)
+		}
+		fsm.HostedZones.Save(d, fsm.HostedZoneKey(z.Account, z.ID), z)
+		return nil
+	})
+	return err
 }

@@ -59,7 +59,7 @@ func (s *Service) PutParameter(ctx context.Context, c *principal.Caller, in *sdk
 	if err := checkPut(name, in); err != nil {
 		return nil, err
 	}
-	tags, err := tagsOf(in.Tags)
+	tags, err := s.steps.Retag(nil, adding(in.Tags))
 	if err != nil {
 		return nil, err
 	}

@@ -3,8 +3,6 @@ package ssm
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/ssm"
@@ -17,18 +15,19 @@ import (
 	"hive/fsm"
 )
 
-// tagsOf checks and returns the tags of a request.
-func tagsOf(tags []types.Tag) ([]fsm.Tag, error) {
-	var out []fsm.Tag
-	for _, t := range tags {
-		out = append(out, fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)})
-	}
-	codes := ssmapi.API().Service.Parameters
-	return out, operation.CheckTags(&codes, out)
+func tagIn(t types.Tag) fsm.Tag {
+	return fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)}
+}
+
+func tagOut(t fsm.Tag) types.Tag { return types.Tag{Key: &t.Key, Value: &t.Value} }
+
+func adding(tags []types.Tag) operation.TagChange {
+	return operation.TagChange{Add: operation.Each(tags, tagIn)}
 }
 
 // tagged changes the tags of the parameter that a request names. Only parameters can have tags here.
-func (s *Service) tagged(ctx context.Context, c *principal.Caller, kind types.ResourceTypeForTagging, name string, change func([]fsm.Tag) ([]fsm.Tag, error)) error {
+func (s *Service) tagged(ctx context.Context, c *principal.Caller, kind types.ResourceTypeForTagging, name string,
+	change operation.TagChange) error {
 	if kind != types.ResourceTypeForTaggingParameter {
 		return bad("InvalidResourceType", "The resource type %s is not supported: it must be Parameter.", kind)
 	}
@@ -37,7 +36,7 @@ func (s *Service) tagged(ctx context.Context, c *principal.Caller, kind types.Re
 		if err != nil {
 			return err
 		}
-		if x.Tags, err = change(slices.Clone(x.Tags)); err != nil {
+		if x.Tags, err = s.steps.Retag(x.Tags, change); err != nil {
 			return err
 		}
 		fsm.Parameters.Save(d, fsm.ParameterKey(x.Account, x.Name), x)
@@ -56,29 +55,13 @@ func asResource(err error, name string) error {
 
 // AddTagsToResource gives tags to a parameter.
 func (s *Service) AddTagsToResource(ctx context.Context, c *principal.Caller, in *sdk.AddTagsToResourceInput) (*sdk.AddTagsToResourceOutput, error) {
-	tags, err := tagsOf(in.Tags)
-	if err != nil {
-		return nil, err
-	}
-	return &sdk.AddTagsToResourceOutput{}, s.tagged(ctx, c, in.ResourceType, *in.ResourceId, func(have []fsm.Tag) ([]fsm.Tag, error) {
-		have = slices.DeleteFunc(have, func(t fsm.Tag) bool {
-			return slices.ContainsFunc(tags, func(o fsm.Tag) bool { return o.Key == t.Key })
-		})
-		have = append(have, tags...)
-		slices.SortFunc(have, func(a, b fsm.Tag) int { return strings.Compare(a.Key, b.Key) })
-		if len(have) > fsm.MaxResourceTags {
-			codes := ssmapi.API().Service.Parameters
-			return nil, codes.ManyTags(fsm.MaxResourceTags)
-		}
-		return have, nil
-	})
+	return &sdk.AddTagsToResourceOutput{}, s.tagged(ctx, c, in.ResourceType, *in.ResourceId, adding(in.Tags))
 }
 
 // RemoveTagsFromResource takes tags from a parameter.
 func (s *Service) RemoveTagsFromResource(ctx context.Context, c *principal.Caller, in *sdk.RemoveTagsFromResourceInput) (*sdk.RemoveTagsFromResourceOutput, error) {
-	return &sdk.RemoveTagsFromResourceOutput{}, s.tagged(ctx, c, in.ResourceType, *in.ResourceId, func(have []fsm.Tag) ([]fsm.Tag, error) {
-		return slices.DeleteFunc(have, func(t fsm.Tag) bool { return slices.Contains(in.TagKeys, t.Key) }), nil
-	})
+	change := operation.TagChange{Remove: in.TagKeys}
+	return &sdk.RemoveTagsFromResourceOutput{}, s.tagged(ctx, c, in.ResourceType, *in.ResourceId, change)
 }
 
 // ListTagsForResource returns the tags of a parameter.
@@ -93,10 +76,30 @@ func (s *Service) ListTagsForResource(ctx context.Context, c *principal.Caller, 
 			return err
 		}
 		x, err := s.find(v, c, name)
-		for _, t := range x.Tags {
-			out.TagList = append(out.TagList, types.Tag{Key: aws.String(t.Key), Value: aws.String(t.Value)})
-		}
+		out.TagList = operation.Each(x.Tags, tagOut)
 		return err
 	})
 	return out, asResource(err, *in.ResourceId)
+}
+
+// ListTagged implements tagging.Source.
+func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
+	for _, x := range fsm.Parameters.By(v, fsm.ByAccount, string(owner)) {
+		visit(*s.arn(x), x.Tags)
+	}
+}
+
+// Retag implements tagging.Source.
+func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
+	name, _ := fsm.SplitParameter(arn)
+	if *s.arn(fsm.Parameter{Account: account(c), Name: name}) != arn {
+		return asResource(notFound(arn), arn)
+	}
+	in := &sdk.AddTagsToResourceInput{
+		ResourceType: types.ResourceTypeForTaggingParameter, ResourceId: &name, Tags: operation.Each(change.Add, tagOut),
+	}
+	if err := change.Validate(ssmapi.API(), "AddTagsToResource", in); err != nil {
+		return err
+	}
+	return s.tagged(ctx, c, in.ResourceType, arn, change)
 }

@@ -17,6 +17,7 @@ func service() protocol.Service {
 			"InvalidParameterInput": "DashboardInvalidInputError", "InvalidParameterValue": "InvalidParameterValueException", "LimitExceeded": "LimitExceededFault",
 			"MissingParameter": "MissingRequiredParameterException", "ValidationError": "ValidationException",
 		}},
+		Parameters: protocol.Parameters{InvalidCode: "InvalidParameterValue", TagsCode: "InvalidParameterValue"},
 		Words: protocol.Words{
 			BadPage:  protocol.Errorf(http.StatusBadRequest, "InvalidNextToken", "The next token specified is invalid."),
 			Internal: protocol.Errorf(http.StatusInternalServerError, "InternalServiceError", "Request processing has failed because of some unknown error, exception, or failure."),

@@ -21,6 +21,7 @@ func service() protocol.Service {
 			BadPage:  protocol.Errorf(http.StatusBadRequest, "PaginationTokenExpiredException", "The PaginationToken is not valid: start again without one."),
 			Internal: protocol.Errorf(http.StatusInternalServerError, "InternalServiceException", "We encountered an internal error. Please try again."),
 		},
+		Parameters: protocol.Parameters{InvalidCode: "InvalidParameterException"},
 		Complaints: protocol.Complaints{Members: []protocol.MemberCode{{Code: "InvalidParameterException"}}},
 	}
 }

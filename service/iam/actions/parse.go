@@ -1,6 +1,7 @@
 package actions
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -106,7 +107,11 @@ func (s *service) header(line string) error {
 	case "resourcetags":
 		s.tagKey, s.tagKeyOf = f[1], f[2:]
 	case "tagging":
-		s.tagging = map[string]string{"Tag": f[1], "Untag": f[2]}
+		if s.tagging == nil {
+			s.tagging = map[string]string{}
+		}
+		kind := strings.Join(f[3:], "")
+		s.tagging["Tag"+kind], s.tagging["Untag"+kind] = f[1], f[2]
 	case "let":
 		s.lets[f[1]] = f[2:]
 	case "resource":
@@ -291,5 +296,5 @@ func (s *service) taggingAction(verb, kind string) string {
 	if r := s.resources[kind]; r != nil {
 		name = r.tagged
 	}
-	return strings.Replace(s.tagging[verb], "*", name, 1)
+	return strings.Replace(cmp.Or(s.tagging[verb+kind], s.tagging[verb]), "*", name, 1)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/aws-sdk-go-v2/service/resourcegroupstaggingapi"
 
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 )
 
@@ -61,22 +62,28 @@ func untagResources(r *request, in *resourcegroupstaggingapi.UntagResourcesInput
 // needARN adds a resource that is to be tagged or untagged, with the action that its own service has for that. Services whose
 // actions are not called TagResource and UntagResource say so in their file, in a line that begins with tagging.
 func (r *request) needARN(arn, verb string, tags []fact) {
-	part := strings.SplitN(arn, ":", 6)
-	if len(part) != 6 {
+	a, ok := principal.ParseARN(arn)
+	if !ok {
 		r.need(everything, tags)
 		return
 	}
-	kind, id, _ := strings.Cut(part[5], "/")
-	x, action := target{arn: arn}, part[2]+":"+verb+"Resource"
-	if s := r.needs.all.services[part[2]]; s != nil {
-		x.kind, action = r.needs.kind(s.name, kind), cmp.Or(s.taggingAction(verb, kind), action)
+	_, id, _ := strings.Cut(a.Resource, "/")
+	x, action := target{arn: arn}, a.Service+":"+verb+"Resource"
+	for _, s := range r.needs.all.services {
+		if s.prefix == a.Service {
+			x.kind, action = r.needs.kind(s.name, a.Type), cmp.Or(s.taggingAction(verb, a.Type), action)
+		}
 	}
 	switch {
 	case x.kind == nil:
 	case x.kind.id != "": // the ARN has an id, which for a key pair is not its name
 		x.record = x.kind.byID(r.env, id).record
-	default:
+	case x.kind.find.arn != nil:
 		x.record = x.kind.exactly(r.env, arn).record
+	case a.Service == "iam": // the name follows a path
+		x.record = r.lookup(x.kind, lastOf(arn))
+	default:
+		x.record = r.lookup(x.kind, id)
 	}
 	// The request is the tagging API's, so it has no ec2:Region.
 	r.out = append(r.out, protocol.Access{Action: action, Resource: x.arn, Context: r.context(nil, &x, tags)})
