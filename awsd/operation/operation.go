@@ -77,9 +77,9 @@ type Steps struct {
 	NotFound func(ids ...string) error
 }
 
-// NewSteps returns the steps of a service whose errors refusal words. Its operations get an answer in time.
-func NewSteps(group Group, service *protocol.Service, refusal func(error) error) *Steps {
-	return &Steps{Group: InTime(group, service.InDoubt), Service: service, Refusal: refusal}
+// NewSteps returns the steps of a service. Its operations get an answer within Deadline.
+func NewSteps(group Group, service *protocol.Service, refusals Refusals) *Steps {
+	return &Steps{Group: InTime(group, service.InDoubt), Service: service, Refusal: refusals.Translate}
 }
 
 // Read runs fn on a View that sees every write acknowledged before, on any node.
@@ -111,6 +111,15 @@ func (s *Steps) Decide(ctx context.Context, choose func(*fsm.View) (fsm.Command,
 			return s.Refusal(err)
 		}
 	}
+}
+
+// Change is Decide for a decision that reads and writes records through a draft.
+func (s *Steps) Change(ctx context.Context, choose func(*fsm.Draft) error) error {
+	return s.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
+		d := fsm.NewDraft(v)
+		err := choose(d)
+		return d.Command(), err
+	})
 }
 
 func overtaken(err error, again []error) bool {

@@ -3,6 +3,7 @@
 package base
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -56,16 +57,7 @@ func New(cfg Config) *Core {
 // Decide reads and decides with choose, and records what it has put into the draft. When others have changed meanwhile what choose has
 // read, it runs again. A dry run ends before anything is recorded.
 func (x *Core) Decide(ctx context.Context, dry *bool, choose func(*fsm.Draft) error) error {
-	return x.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		d := fsm.NewDraft(v)
-		if err := choose(d); err != nil {
-			return nil, err
-		}
-		if err := operation.DryRun(dry); err != nil {
-			return nil, err
-		}
-		return d.Command(), nil
-	})
+	return x.Steps.Change(ctx, func(d *fsm.Draft) error { return cmp.Or(choose(d), operation.DryRun(dry)) })
 }
 
 // Changed logs a change of state that a caller asked for.

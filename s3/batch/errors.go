@@ -1,9 +1,9 @@
 package batch
 
 import (
-	"errors"
 	"fmt"
 
+	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
 )
@@ -36,13 +36,7 @@ var (
 	tooManyTags    = fault{400, "TooManyTagsException", "A job can have at most 50 tags."}
 )
 
-// worded puts refusals of the state machine into words.
-func worded(err error) error {
-	switch {
-	case errors.Is(err, fsm.ErrLimit):
-		return tooManyJobs.with()
-	case errors.Is(err, fsm.ErrNotFound):
-		return noSuchJob.with()
-	}
-	return err
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrLimit, "", tooManyJobs.with()),
+	operation.On(fsm.ErrNotFound, "", noSuchJob.with()),
 }

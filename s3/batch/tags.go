@@ -71,7 +71,7 @@ func (s *Service) proposeTags(ctx context.Context, cmd fsm.Command) error {
 	if errors.Is(err, fsm.ErrLimit) {
 		return tooManyTags.with()
 	}
-	return worded(err)
+	return refusals.Translate(err)
 }
 
 func tagOut(t fsm.Tag) types.S3Tag { return types.S3Tag{Key: &t.Key, Value: &t.Value} }

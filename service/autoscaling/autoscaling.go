@@ -4,7 +4,6 @@ package autoscaling
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -51,24 +50,18 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, autoscalingapi.API().Service, refusal)}
+	return &Service{cfg, operation.NewSteps(cfg.Control, autoscalingapi.API().Service, refusals)}
 }
 
-// refusal puts a refusal of the state machine into the words of Auto Scaling.
-func refusal(err error) error {
-	var refused *fsm.Error
-	switch {
-	case !errors.As(err, &refused):
-		return err
-	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return bad("LimitExceeded", "The maximum number of Auto Scaling groups has already been reached: %d. "+
-			"Contact your operator to request a quota increase.", refused.Limit)
-	case errors.Is(err, fsm.ErrConflict):
-		return protocol.Errorf(http.StatusInternalServerError, "ResourceContention", "You already have a pending update to an Amazon EC2 Auto Scaling resource (for example, an Auto Scaling group, instance, or load balancer).")
-	case errors.Is(err, fsm.ErrInvalid) && refused.Kind == fsm.KindCommand:
-		return invalid("The request is too large. Specify fewer instances or tags.")
-	}
-	return fmt.Errorf("no Auto Scaling error code for: %w", err)
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrLimit, fsm.KindQuota, bad("LimitExceeded",
+		"The maximum number of Auto Scaling groups has already been reached: LIMIT. Contact your operator to "+
+			"request a quota increase.")),
+	operation.On(fsm.ErrConflict, "", protocol.Errorf(http.StatusInternalServerError, "ResourceContention",
+		"You already have a pending update to an Amazon EC2 Auto Scaling resource (for example, an Auto Scaling "+
+			"group, instance, or load balancer).")),
+	operation.On(fsm.ErrInvalid, fsm.KindCommand, invalid(
+		"The request is too large. Specify fewer instances or tags.")),
 }
 
 func bad(code, format string, args ...any) *protocol.Error {
@@ -108,13 +101,4 @@ func (s *Service) newID() (string, error) {
 	}
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil
-}
-
-// change lets choose decide on the newest state, and records what it has decided.
-func (s *Service) change(ctx context.Context, choose func(*fsm.Draft) error) error {
-	return s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		d := fsm.NewDraft(v)
-		err := choose(d)
-		return d.Command(), err
-	})
 }

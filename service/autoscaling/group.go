@@ -64,7 +64,7 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 	if err := s.linkRole(ctx, g.Account); err != nil {
 		return nil, err
 	}
-	return &sdk.CreateAutoScalingGroupOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.CreateAutoScalingGroupOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if _, exists := fsm.ScalingGroups.Read(d, g.Key()); exists {
 			return nameIsFree(d.View(), &g)
 		}
@@ -120,7 +120,7 @@ func (s *Service) UpdateAutoScalingGroup(ctx context.Context, c *principal.Calle
 			return nil, err
 		}
 	}
-	return &sdk.UpdateAutoScalingGroupOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.UpdateAutoScalingGroupOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *in.AutoScalingGroupName)
 		if err != nil {
 			return err
@@ -184,7 +184,7 @@ func (s *Service) groupOf(v *fsm.View, owner fsm.AccountID, name string) (fsm.Sc
 
 // DeleteAutoScalingGroup deletes a group that has no instances. With ForceDelete its instances are terminated, and then it goes.
 func (s *Service) DeleteAutoScalingGroup(ctx context.Context, c *principal.Caller, in *sdk.DeleteAutoScalingGroupInput) (*sdk.DeleteAutoScalingGroupOutput, error) {
-	return &sdk.DeleteAutoScalingGroupOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeleteAutoScalingGroupOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *in.AutoScalingGroupName)
 		if err != nil {
 			return err
@@ -212,7 +212,7 @@ func (s *Service) DeleteAutoScalingGroup(ctx context.Context, c *principal.Calle
 
 // SetDesiredCapacity changes the number of instances.
 func (s *Service) SetDesiredCapacity(ctx context.Context, c *principal.Caller, in *sdk.SetDesiredCapacityInput) (*sdk.SetDesiredCapacityOutput, error) {
-	return &sdk.SetDesiredCapacityOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.SetDesiredCapacityOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *in.AutoScalingGroupName)
 		if err != nil {
 			return err

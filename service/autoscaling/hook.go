@@ -49,7 +49,7 @@ func checkHook(h *types.LifecycleHookSpecification) error {
 
 // PutLifecycleHook has instances wait when they are launched or terminated, until somebody lets them go on.
 func (s *Service) PutLifecycleHook(ctx context.Context, c *principal.Caller, in *sdk.PutLifecycleHookInput) (*sdk.PutLifecycleHookOutput, error) {
-	return &sdk.PutLifecycleHookOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.PutLifecycleHookOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.group(d, c, *in.AutoScalingGroupName)
 		if err != nil {
 			return err
@@ -80,7 +80,7 @@ func (s *Service) putHook(d *fsm.Draft, g *fsm.ScalingGroup, h types.LifecycleHo
 
 // DeleteLifecycleHook deletes a hook. Instances that wait for it go on: those that are launched are abandoned.
 func (s *Service) DeleteLifecycleHook(ctx context.Context, c *principal.Caller, in *sdk.DeleteLifecycleHookInput) (*sdk.DeleteLifecycleHookOutput, error) {
-	return &sdk.DeleteLifecycleHookOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeleteLifecycleHookOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *in.AutoScalingGroupName)
 		if err != nil {
 			return err
@@ -175,7 +175,7 @@ type waited struct{ group, hook, instance, token *string }
 
 // waiting finds the hook that a request means, and has change decide about it.
 func (s *Service) waiting(ctx context.Context, c *principal.Caller, x waited, change func(l *look, m *fsm.ScalingMember, h int) error) error {
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *x.group)
 		if err != nil {
 			return err

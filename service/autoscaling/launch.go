@@ -314,7 +314,7 @@ func (s *Service) tries(ctx context.Context, w *work) (out []*ec2.RunInstancesIn
 
 // arrived records the instance of a launch.
 func (s *Service) arrived(ctx context.Context, a fsm.ScalingActivity, id fsm.InstanceID) error {
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		now, ok := fsm.ScalingActivities.Read(d, a.Key())
 		i, there := fsm.Instances.Get(d.View(), id)
 		if !ok || now.ID != a.ID || now.Ended != 0 || now.Instance != "" {
@@ -361,7 +361,7 @@ func setTemplate(v *fsm.View, m *fsm.ScalingMember) {
 
 // giveUp ends a launch that has made no instance. The decision uses the launch's client token, so that no other node can still carry it out.
 func (s *Service) giveUp(ctx context.Context, a fsm.ScalingActivity, status, message string) error {
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		now, ok := fsm.ScalingActivities.Read(d, a.Key())
 		if used, _ := fsm.TokenUsed(d.View(), a.Account, launchOperation, a.ID); !ok || now.ID != a.ID || now.Ended != 0 || now.Instance != "" || len(used.IDs) > 0 {
 			return nil

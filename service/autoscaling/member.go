@@ -44,7 +44,7 @@ func (s *Service) TerminateInstanceInAutoScalingGroup(
 		return nil, s.steps.Service.Missing("InstanceId")
 	}
 	var out types.Activity
-	err := s.change(ctx, func(d *fsm.Draft) error {
+	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, m, err := s.ofInstance(d, c, *in.InstanceId)
 		if err != nil {
 			return err
@@ -77,7 +77,7 @@ func (s *Service) SetInstanceHealth(ctx context.Context, c *principal.Caller, in
 	if *in.HealthStatus != healthy && *in.HealthStatus != unhealthy {
 		return nil, invalid("Valid instance health states are: [Healthy, Unhealthy].")
 	}
-	return &sdk.SetInstanceHealthOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.SetInstanceHealthOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, m, err := s.ofInstance(d, c, *in.InstanceId)
 		if err != nil {
 			return err
@@ -114,7 +114,7 @@ func (s *Service) changeNamed(ctx context.Context, c *principal.Caller, group st
 	if err != nil {
 		return err
 	}
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), group)
 		if err != nil {
 			return err
@@ -148,7 +148,7 @@ func (s *Service) AttachInstances(ctx context.Context, c *principal.Caller, in *
 	if err != nil {
 		return nil, err
 	}
-	err = s.change(ctx, func(d *fsm.Draft) error {
+	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *in.AutoScalingGroupName)
 		if err != nil {
 			return err

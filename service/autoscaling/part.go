@@ -70,7 +70,7 @@ func (s *Service) group(d *fsm.Draft, c *principal.Caller, name string) (fsm.Sca
 
 // remove deletes a part of a group.
 func (s *Service) remove(ctx context.Context, c *principal.Caller, group, kind, name, missing string) error {
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.group(d, c, group)
 		if err != nil {
 			return err

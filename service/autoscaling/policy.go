@@ -96,7 +96,7 @@ func (s *Service) PutScalingPolicy(ctx context.Context, c *principal.Caller, in 
 		return nil, err
 	}
 	out := &sdk.PutScalingPolicyOutput{}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.group(d, c, *in.AutoScalingGroupName)
 		if err != nil {
 			return err
@@ -109,7 +109,7 @@ func (s *Service) PutScalingPolicy(ctx context.Context, c *principal.Caller, in 
 
 // DeletePolicy deletes a policy.
 func (s *Service) DeletePolicy(ctx context.Context, c *principal.Caller, in *sdk.DeletePolicyInput) (*sdk.DeletePolicyOutput, error) {
-	return &sdk.DeletePolicyOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeletePolicyOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		p, err := s.policy(d.View(), c, in.AutoScalingGroupName, *in.PolicyName)
 		if err == nil {
 			fsm.ScalingParts.Remove(d, p.Key())
@@ -157,7 +157,7 @@ func alarmsOf(v *fsm.View, p *fsm.ScalingPart, region string) []types.Alarm {
 
 // ExecutePolicy carries out a policy without an alarm.
 func (s *Service) ExecutePolicy(ctx context.Context, c *principal.Caller, in *sdk.ExecutePolicyInput) (*sdk.ExecutePolicyOutput, error) {
-	return &sdk.ExecutePolicyOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.ExecutePolicyOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		p, err := s.policy(d.View(), c, in.AutoScalingGroupName, *in.PolicyName)
 		if err != nil {
 			return err

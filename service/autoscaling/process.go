@@ -49,7 +49,7 @@ func chosen(given, all []string, what string) ([]string, error) {
 }
 
 func (s *Service) changeGroup(ctx context.Context, c *principal.Caller, name string, change func(g *fsm.ScalingGroup)) error {
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.groupOf(d.View(), account(c), name)
 		if err != nil {
 			return err

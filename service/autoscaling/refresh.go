@@ -135,7 +135,7 @@ func (s *Service) StartInstanceRefresh(ctx context.Context, c *principal.Caller,
 		}
 	}
 	out := &sdk.StartInstanceRefreshOutput{}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *in.AutoScalingGroupName)
 		if err != nil {
 			return err
@@ -293,7 +293,7 @@ func (s *Service) RollbackInstanceRefresh(ctx context.Context, c *principal.Call
 
 // stopRefresh has then decide about the refresh that goes on.
 func (s *Service) stopRefresh(ctx context.Context, c *principal.Caller, group string, then func(*look, *refresh) error) error {
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), group)
 		if err != nil {
 			return err

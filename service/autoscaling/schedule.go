@@ -85,7 +85,7 @@ func (s *Service) putSchedule(d *fsm.Draft, g *fsm.ScalingGroup, x types.Schedul
 func (s *Service) PutScheduledUpdateGroupAction(
 	ctx context.Context, c *principal.Caller, in *sdk.PutScheduledUpdateGroupActionInput,
 ) (*sdk.PutScheduledUpdateGroupActionOutput, error) {
-	return &sdk.PutScheduledUpdateGroupActionOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.PutScheduledUpdateGroupActionOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.group(d, c, *in.AutoScalingGroupName)
 		if err != nil {
 			return err
@@ -127,7 +127,7 @@ func (s *Service) each(
 	for i := range n {
 		var name *string
 		unknown := false
-		err := s.change(ctx, func(d *fsm.Draft) error {
+		err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 			g, err := s.group(d, c, group)
 			if unknown = err != nil; unknown {
 				return err

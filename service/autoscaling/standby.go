@@ -97,7 +97,7 @@ func (s *Service) PutNotificationConfiguration(
 	if err != nil {
 		return nil, err
 	}
-	return &sdk.PutNotificationConfigurationOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.PutNotificationConfigurationOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.group(d, c, *in.AutoScalingGroupName)
 		if err == nil {
 			_, err = s.put(d, &g, fsm.ScalingNotice, *in.TopicARN, names)

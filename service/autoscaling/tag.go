@@ -50,7 +50,7 @@ func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string
 // Retag implements tagging.Source.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	_, name, _ := strings.Cut(arn, "/")
-	return s.change(ctx, func(d *fsm.Draft) (err error) {
+	return s.steps.Change(ctx, func(d *fsm.Draft) (err error) {
 		g, ok := fsm.ScalingGroups.Read(d, fsm.ScalingGroupKey(account(c), name))
 		if !ok || g.ARN(s.cfg.Region) != arn {
 			return invalid("AutoScalingGroup not found - AutoScaling Group %s not found", name)
@@ -78,7 +78,7 @@ func (s *Service) changeTags(ctx context.Context, c *principal.Caller, tags []ty
 		}
 		named[*t.ResourceId] = append(named[*t.ResourceId], t)
 	}
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		for _, name := range groups {
 			g, ok := fsm.ScalingGroups.Read(d, fsm.ScalingGroupKey(account(c), name))
 			if !ok {

@@ -102,7 +102,7 @@ func (s *Service) DetachLoadBalancerTargetGroups(
 
 // changeTargets changes which target groups a group has, and registers its instances accordingly.
 func (s *Service) changeTargets(ctx context.Context, c *principal.Caller, name string, choose func(*look) ([]string, error)) error {
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), name)
 		if err != nil {
 			return err

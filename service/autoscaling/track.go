@@ -235,7 +235,7 @@ func (s *Service) judge(ctx context.Context, g *fsm.ScalingGroup) error {
 	if want < 0 || want == g.Desired {
 		return nil
 	}
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, g.Account, g.Name)
 		if err != nil || l.ScalingGroup.ID != g.ID || l.Desired != g.Desired || l.Ending || l.suspended(alarmed) {
 			return err
@@ -290,7 +290,7 @@ func (s *Service) answer(ctx context.Context, p *fsm.ScalingPart, x *sdk.PutScal
 		}
 		breach = value - *a.def.Threshold
 	}
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		now, ok := fsm.ScalingParts.Read(d, p.Key())
 		l, err := s.see(d, p.Account, p.GroupName)
 		if err != nil || !ok || now.ID != p.ID || l.Ending || l.suspended(alarmed) || l.now.Sub(time.UnixMilli(l.Scaled)) < l.warmup(x) {

@@ -231,7 +231,7 @@ func (s *Service) turned(ctx context.Context, was fsm.ScalingMember, err error) 
 	if !errors.As(err, &e) || e.Status >= http.StatusInternalServerError && e.Code != noCapacity {
 		return err
 	}
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if now, ok := fsm.ScalingMembers.Read(d, was.Instance); !ok || now.State != was.State || now.Activity != was.Activity {
 			return nil
 		}

@@ -42,7 +42,7 @@ func (s *Service) PutWarmPool(ctx context.Context, c *principal.Caller, in *sdk.
 	if in.PoolState == types.WarmPoolStateHibernated {
 		return nil, invalid("The value %s for parameter PoolState is not supported: use Stopped or Running.", in.PoolState)
 	}
-	return &sdk.PutWarmPoolOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.PutWarmPoolOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *in.AutoScalingGroupName)
 		if err != nil {
 			return err
@@ -76,7 +76,7 @@ func (s *Service) PutWarmPool(ctx context.Context, c *principal.Caller, in *sdk.
 
 // DeleteWarmPool deletes a warm pool that has no instances. With ForceDelete its instances are terminated, and then it goes.
 func (s *Service) DeleteWarmPool(ctx context.Context, c *principal.Caller, in *sdk.DeleteWarmPoolInput) (*sdk.DeleteWarmPoolOutput, error) {
-	return &sdk.DeleteWarmPoolOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeleteWarmPoolOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *in.AutoScalingGroupName)
 		if err != nil {
 			return err

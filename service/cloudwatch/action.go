@@ -105,7 +105,7 @@ func (s *Service) settle(ctx context.Context, x fsm.Alarm) {
 		if err != nil || !done {
 			summary = "Failed to execute action " + arn
 		}
-		err = s.change(ctx, func(d *fsm.Draft) error {
+		err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 			now, ok := fsm.Alarms.Read(d, fsm.AlarmKey(x.Account, x.Name))
 			i := slices.Index(now.Owed, arn)
 			if !ok || now.ID != x.ID || now.Turned != x.Turned || i < 0 {

@@ -25,14 +25,6 @@ import (
 // definition is what an alarm was asked for. Its record has it in JSON, without name and tags.
 type definition = sdk.PutMetricAlarmInput
 
-func (s *Service) change(ctx context.Context, choose func(*fsm.Draft) error) error {
-	return s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		d := fsm.NewDraft(v)
-		err := choose(d)
-		return d.Command(), err
-	})
-}
-
 // PutMetricAlarm creates an alarm on a metric, or replaces its definition. Its state stays, and its tags do.
 func (s *Service) PutMetricAlarm(ctx context.Context, c *principal.Caller, in *sdk.PutMetricAlarmInput) (*sdk.PutMetricAlarmOutput, error) {
 	if err := s.checkAlarm(ctx, c, in); err != nil {
@@ -51,7 +43,7 @@ func (s *Service) PutMetricAlarm(ctx context.Context, c *principal.Caller, in *s
 		return nil, fmt.Errorf("generate an ID: %w", err)
 	}
 	now := s.cfg.Clock().UnixMilli()
-	err = s.change(ctx, func(d *fsm.Draft) error {
+	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if err := s.checkActions(d.View(), c, in); err != nil {
 			return err
 		}
@@ -195,7 +187,7 @@ func periodOf(queries []types.MetricDataQuery) int64 {
 
 // DeleteAlarms deletes alarms. Names without an alarm make no difference if there is one with.
 func (s *Service) DeleteAlarms(ctx context.Context, c *principal.Caller, in *sdk.DeleteAlarmsInput) (*sdk.DeleteAlarmsOutput, error) {
-	return &sdk.DeleteAlarmsOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeleteAlarmsOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(in.AlarmNames))) {
 			if _, ok := fsm.Alarms.Read(d, fsm.AlarmKey(account(c), name)); ok {
 				fsm.Alarms.Remove(d, fsm.AlarmKey(account(c), name))
@@ -216,7 +208,7 @@ func (s *Service) DisableAlarmActions(ctx context.Context, c *principal.Caller, 
 }
 
 func (s *Service) quiet(ctx context.Context, c *principal.Caller, names []string, quiet bool) error {
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 			key := fsm.AlarmKey(account(c), name)
 			if x, ok := fsm.Alarms.Read(d, key); ok && x.Quiet != quiet {
@@ -233,7 +225,7 @@ func (s *Service) SetAlarmState(ctx context.Context, c *principal.Caller, in *sd
 	if in.StateReasonData != nil && !json.Valid([]byte(*in.StateReasonData)) {
 		return nil, bad("InvalidFormat", "Data was not syntactically valid JSON.")
 	}
-	return &sdk.SetAlarmStateOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.SetAlarmStateOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, ok := fsm.Alarms.Read(d, fsm.AlarmKey(account(c), *in.AlarmName))
 		if !ok {
 			return protocol.Errorf(404, "ResourceNotFound", "The alarm %s does not exist.", *in.AlarmName)
@@ -276,7 +268,7 @@ func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, ch
 	if !ok {
 		return noAlarm(arn)
 	}
-	return s.change(ctx, func(d *fsm.Draft) (err error) {
+	return s.steps.Change(ctx, func(d *fsm.Draft) (err error) {
 		x, ok := fsm.Alarms.Read(d, fsm.AlarmKey(account(c), name))
 		if !ok || x.ARN(s.cfg.Region) != arn {
 			return noAlarm(arn)

@@ -136,7 +136,7 @@ func newRig(t *testing.T) *rig {
 // write changes records without an operation.
 func (r *rig) write(choose func(*fsm.Draft)) {
 	r.T.Helper()
-	if err := r.change(r.T.Context(), func(d *fsm.Draft) error { choose(d); return nil }); err != nil {
+	if err := r.steps.Change(r.T.Context(), func(d *fsm.Draft) error { choose(d); return nil }); err != nil {
 		r.T.Fatal(err)
 	}
 }

@@ -4,8 +4,6 @@ package cloudwatch
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -40,21 +38,15 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, cloudwatchapi.API().Service, refusal)}
+	return &Service{cfg, operation.NewSteps(cfg.Control, cloudwatchapi.API().Service, refusals)}
 }
 
-// refusal puts a refusal of the state machine into the words of CloudWatch.
-func refusal(err error) error {
-	var refused *fsm.Error
-	switch {
-	case !errors.As(err, &refused):
-		return err
-	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return bad("LimitExceeded", "The maximum limit of %d alarms has already been reached. Contact your operator to request a quota increase.", refused.Limit)
-	case errors.Is(err, fsm.ErrConflict):
-		return protocol.Errorf(http.StatusTooManyRequests, "ConcurrentModificationException", "More than one process tried to modify a resource at the same time.")
-	}
-	return fmt.Errorf("no CloudWatch error code for: %w", err)
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrLimit, fsm.KindQuota, bad("LimitExceeded",
+		"The maximum limit of LIMIT alarms has already been reached. Contact your operator to request a quota "+
+			"increase.")),
+	operation.On(fsm.ErrConflict, "", protocol.Errorf(http.StatusTooManyRequests, "ConcurrentModificationException",
+		"More than one process tried to modify a resource at the same time.")),
 }
 
 func bad(code, format string, args ...any) *protocol.Error {

@@ -88,7 +88,7 @@ func (s *Service) evaluateAlarm(ctx context.Context, x fsm.Alarm) error {
 	if err != nil || v.state == "" || v.state == x.State && !changesFailure(x.Reason, v.reason) {
 		return err
 	}
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		now, ok := fsm.Alarms.Read(d, fsm.AlarmKey(x.Account, x.Name))
 		if !ok || now.ID != x.ID || now.Defined != x.Defined {
 			return nil // it was changed meanwhile, and is evaluated again

@@ -4,8 +4,6 @@ package dlm
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -45,22 +43,15 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, dlmapi.API().Service, refusal)}
+	return &Service{cfg, operation.NewSteps(cfg.Control, dlmapi.API().Service, refusals)}
 }
 
-// refusal puts a refusal of the state machine into the words of Data Lifecycle Manager.
-func refusal(err error) error {
-	var refused *fsm.Error
-	switch {
-	case !errors.As(err, &refused):
-		return err
-	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return protocol.Errorf(http.StatusTooManyRequests, "LimitExceededException",
-			"The account has reached the maximum number of lifecycle policies: %d. Contact your operator to request a quota increase.", refused.Limit)
-	case errors.Is(err, fsm.ErrConflict):
-		return protocol.Errorf(http.StatusInternalServerError, "InternalServerException", "The policy is being changed by other requests. Try again.")
-	}
-	return fmt.Errorf("no Data Lifecycle Manager error code for: %w", err)
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrLimit, fsm.KindQuota, protocol.Errorf(http.StatusTooManyRequests, "LimitExceededException",
+		"The account has reached the maximum number of lifecycle policies: LIMIT. Contact your operator to "+
+			"request a quota increase.")),
+	operation.On(fsm.ErrConflict, "", protocol.Errorf(http.StatusInternalServerError, "InternalServerException",
+		"The policy is being changed by other requests. Try again.")),
 }
 
 func invalid(format string, args ...any) *protocol.Error {
@@ -68,12 +59,3 @@ func invalid(format string, args ...any) *protocol.Error {
 }
 
 func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
-
-// change lets choose decide on the newest state, and records what it has decided.
-func (s *Service) change(ctx context.Context, choose func(*fsm.Draft) error) error {
-	return s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		d := fsm.NewDraft(v)
-		err := choose(d)
-		return d.Command(), err
-	})
-}

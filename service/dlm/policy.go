@@ -66,7 +66,7 @@ func (s *Service) CreateLifecyclePolicy(ctx context.Context, c *principal.Caller
 	if err := s.define(&x, details); err != nil {
 		return nil, err
 	}
-	err = s.change(ctx, func(d *fsm.Draft) error {
+	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if x.Default != "" {
 			for _, o := range fsm.SnapshotPolicies.ReadBy(d, fsm.ByAccount, c.Account) {
 				if o.Default == x.Default {
@@ -136,7 +136,7 @@ func (s *Service) UpdateLifecyclePolicy(ctx context.Context, c *principal.Caller
 			return nil, err
 		}
 	}
-	err := s.change(ctx, func(d *fsm.Draft) error {
+	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := policy(d, c, *in.PolicyId)
 		if err != nil {
 			return err
@@ -219,7 +219,7 @@ func due(r *types.CreateRule, after time.Time) int64 {
 
 // DeleteLifecyclePolicy deletes a policy. Its snapshots stay.
 func (s *Service) DeleteLifecyclePolicy(ctx context.Context, c *principal.Caller, in *sdk.DeleteLifecyclePolicyInput) (*sdk.DeleteLifecyclePolicyOutput, error) {
-	err := s.change(ctx, func(d *fsm.Draft) error {
+	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := policy(d, c, *in.PolicyId)
 		if err == nil {
 			fsm.SnapshotPolicies.Remove(d, x.ID)

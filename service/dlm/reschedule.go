@@ -18,7 +18,7 @@ func (s *Service) reschedule(ctx context.Context, x *fsm.SnapshotPolicy, at int)
 	if latest := due(rule, now.Add(time.Hour)); latest == 0 || x.Runs[at].Due <= latest {
 		return nil
 	}
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if current, ok := fsm.SnapshotPolicies.Read(d, x.ID); ok && current.Rev == x.Rev {
 			current.Runs[at] = fsm.PolicyRun{Due: due(rule, now)}
 			fsm.SnapshotPolicies.Save(d, x.ID, current)

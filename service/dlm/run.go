@@ -134,7 +134,7 @@ func (e *execution) finish(ctx context.Context, failed error) error {
 		message = reason(failed)
 		e.cfg.Log.WarnContext(ctx, "lifecycle policy run failed", "policy", e.ID, "schedule", *e.schedule.Name, "account", e.Account, "err", failed)
 	}
-	return e.change(ctx, func(d *fsm.Draft) error {
+	return e.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, ok := fsm.SnapshotPolicies.Read(d, e.ID)
 		if !ok || string(x.Details) != string(e.Details) || x.Runs[e.at] != e.Runs[e.at] {
 			return nil // it was changed meanwhile

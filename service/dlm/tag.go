@@ -46,7 +46,7 @@ func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, ch
 	if err := change.Validate(dlmapi.API(), "TagResource", in); err != nil {
 		return err
 	}
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := policy(d, c, s.named(c, arn))
 		if err != nil {
 			return err

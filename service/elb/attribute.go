@@ -174,7 +174,7 @@ func (s *Service) ModifyLoadBalancerAttributes(
 		return fsm.Tag{Key: aws.ToString(a.Key), Value: aws.ToString(a.Value)}
 	})
 	out := &sdk.ModifyLoadBalancerAttributesOutput{}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.balancer(d, c, *in.LoadBalancerArn)
 		if err != nil {
 			return err
@@ -214,7 +214,7 @@ func (s *Service) ModifyTargetGroupAttributes(
 		return fsm.Tag{Key: aws.ToString(a.Key), Value: aws.ToString(a.Value)}
 	})
 	out := &sdk.ModifyTargetGroupAttributesOutput{}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.group(d, c, *in.TargetGroupArn)
 		if err != nil {
 			return err
@@ -256,7 +256,7 @@ func (s *Service) ModifyListenerAttributes(
 		return fsm.Tag{Key: aws.ToString(a.Key), Value: aws.ToString(a.Value)}
 	})
 	out := &sdk.ModifyListenerAttributesOutput{}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, at, err := s.listener(d, c, *in.ListenerArn)
 		if err != nil {
 			return err

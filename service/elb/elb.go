@@ -5,7 +5,6 @@ package elb
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -39,27 +38,19 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, elbapi.API().Service, refusal)}
+	return &Service{cfg, operation.NewSteps(cfg.Control, elbapi.API().Service, refusals)}
 }
 
-// refusal puts a refusal of the state machine into the words of Elastic Load Balancing.
-func refusal(err error) error {
-	var refused *fsm.Error
-	switch {
-	case !errors.As(err, &refused):
-		return err
-	case errors.Is(err, fsm.ErrLimit) && refused.Name == fsm.LoadBalancers.Is.Quota:
-		return bad("TooManyLoadBalancers", "The maximum number of load balancers has been reached: %d. "+
-			"Contact your operator to request a quota increase.", refused.Limit)
-	case errors.Is(err, fsm.ErrLimit) && refused.Name == fsm.TargetGroups.Is.Quota:
-		return bad("TooManyTargetGroups", "The maximum number of target groups has been reached: %d. "+
-			"Contact your operator to request a quota increase.", refused.Limit)
-	case errors.Is(err, fsm.ErrConflict):
-		return protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable", "The resource is being changed by other requests. Try again.")
-	case errors.Is(err, fsm.ErrInvalid) && refused.Kind == fsm.KindCommand:
-		return invalid("The request is too large. Specify fewer resources.")
-	}
-	return fmt.Errorf("no Elastic Load Balancing error code for: %w", err)
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrLimit, fsm.LoadBalancers.Is.Quota, bad("TooManyLoadBalancers",
+		"The maximum number of load balancers has been reached: LIMIT. Contact your operator to request a quota "+
+			"increase.")),
+	operation.On(fsm.ErrLimit, fsm.TargetGroups.Is.Quota, bad("TooManyTargetGroups",
+		"The maximum number of target groups has been reached: LIMIT. Contact your operator to request a quota "+
+			"increase.")),
+	operation.On(fsm.ErrConflict, "", protocol.Errorf(http.StatusServiceUnavailable, "ServiceUnavailable",
+		"The resource is being changed by other requests. Try again.")),
+	operation.On(fsm.ErrInvalid, fsm.KindCommand, invalid("The request is too large. Specify fewer resources.")),
 }
 
 func bad(code, format string, args ...any) *protocol.Error {
@@ -84,15 +75,6 @@ func (s *Service) newID() (string, error) {
 		return "", fmt.Errorf("generate an ID: %w", err)
 	}
 	return hex.EncodeToString(b[:]), nil
-}
-
-// change lets choose decide on the newest state, and records what it has decided.
-func (s *Service) change(ctx context.Context, choose func(*fsm.Draft) error) error {
-	return s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		d := fsm.NewDraft(v)
-		err := choose(d)
-		return d.Command(), err
-	})
 }
 
 // read lets look read the newest state.

@@ -40,7 +40,7 @@ func (s *Service) CreateListener(ctx context.Context, c *principal.Caller, in *s
 		return nil, err
 	}
 	out := &sdk.CreateListenerOutput{}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.balancer(d, c, *in.LoadBalancerArn)
 		if err != nil {
 			return err
@@ -156,7 +156,7 @@ func (s *Service) ModifyListener(ctx context.Context, c *principal.Caller, in *s
 		return nil, err
 	}
 	out := &sdk.ModifyListenerOutput{}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, at, err := s.listener(d, c, *in.ListenerArn)
 		if err != nil {
 			return err
@@ -186,7 +186,7 @@ func (s *Service) ModifyListener(ctx context.Context, c *principal.Caller, in *s
 
 // DeleteListener takes a port from a load balancer.
 func (s *Service) DeleteListener(ctx context.Context, c *principal.Caller, in *sdk.DeleteListenerInput) (*sdk.DeleteListenerOutput, error) {
-	return &sdk.DeleteListenerOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeleteListenerOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, at, err := s.listener(d, c, *in.ListenerArn)
 		if err != nil {
 			return err

@@ -53,7 +53,7 @@ func (s *Service) CreateLoadBalancer(ctx context.Context, c *principal.Caller, i
 		ID: fsm.LoadBalancerID("elb-" + id), Account: account(c), Name: *in.Name, Internal: in.Scheme == types.LoadBalancerSchemeEnumInternal,
 		Created: s.cfg.Clock().UnixMilli(), Tags: tags,
 	}
-	err = s.change(ctx, func(d *fsm.Draft) error {
+	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x := made
 		if err := s.findSubnets(d, c, &x, places); err != nil {
 			return err
@@ -97,7 +97,7 @@ func orApplication(t types.LoadBalancerTypeEnum) types.LoadBalancerTypeEnum {
 
 // DeleteLoadBalancer deletes a load balancer with its listeners and interfaces. As in AWS, it succeeds if there is none.
 func (s *Service) DeleteLoadBalancer(ctx context.Context, c *principal.Caller, in *sdk.DeleteLoadBalancerInput) (*sdk.DeleteLoadBalancerOutput, error) {
-	return &sdk.DeleteLoadBalancerOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeleteLoadBalancerOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.balancer(d, c, *in.LoadBalancerArn)
 		if isGone(err) {
 			return nil

@@ -36,7 +36,7 @@ func (s *Service) sweep(ctx context.Context) error {
 }
 
 func (s *Service) removeStaleTargets(ctx context.Context, key string) {
-	err := s.change(ctx, func(d *fsm.Draft) error {
+	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, ok := fsm.TargetGroups.Read(d, key)
 		if !ok {
 			return nil

@@ -148,7 +148,7 @@ func (s *Service) SetSubnets(ctx context.Context, c *principal.Caller, in *sdk.S
 	if err != nil {
 		return nil, err
 	}
-	err = s.change(ctx, func(d *fsm.Draft) error {
+	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.balancer(d, c, *in.LoadBalancerArn)
 		if err != nil {
 			return err
@@ -226,7 +226,7 @@ func (s *Service) SetSecurityGroups(ctx context.Context, c *principal.Caller, in
 		return nil, err
 	}
 	out := &sdk.SetSecurityGroupsOutput{EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic: types.EnforceSecurityGroupInboundRulesOnPrivateLinkTrafficEnumOn}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.balancer(d, c, *in.LoadBalancerArn)
 		if err != nil {
 			return err

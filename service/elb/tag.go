@@ -86,7 +86,7 @@ func (b *taggedBy) own(x fsm.LoadBalancer) *fsm.LoadBalancer {
 func (s *Service) changeTags(ctx context.Context, c *principal.Caller, arns []string, change operation.TagChange) error {
 	arns = slices.Clone(arns)
 	slices.Sort(arns)
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		by := taggedBy{s, d, c, map[string]*fsm.LoadBalancer{}}
 		for _, arn := range slices.Compact(arns) {
 			x, err := by.find(arn)

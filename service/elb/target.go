@@ -107,7 +107,7 @@ func (s *Service) changeTargets(
 	if len(asked) == 0 {
 		return invalid("At least one target must be specified")
 	}
-	return s.change(ctx, func(d *fsm.Draft) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.group(d, c, arn)
 		if err != nil {
 			return err

@@ -28,7 +28,7 @@ func (s *Service) CreateTargetGroup(ctx context.Context, c *principal.Caller, in
 		return nil, err
 	}
 	made.ID, made.Created = fsm.TargetGroupID("tg-"+id), s.cfg.Clock().UnixMilli()
-	err = s.change(ctx, func(d *fsm.Draft) error {
+	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if vpc, ok := fsm.VPCs.Read(d, made.VPC); !ok || vpc.Account != made.Account {
 			return invalid("The VPC ID '%s' is not found", made.VPC)
 		}
@@ -92,7 +92,7 @@ func (s *Service) groupAsked(c *principal.Caller, in *sdk.CreateTargetGroupInput
 // ModifyTargetGroup changes the health checks of a target group.
 func (s *Service) ModifyTargetGroup(ctx context.Context, c *principal.Caller, in *sdk.ModifyTargetGroupInput) (*sdk.ModifyTargetGroupOutput, error) {
 	out := &sdk.ModifyTargetGroupOutput{}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.group(d, c, *in.TargetGroupArn)
 		if err != nil {
 			return err
@@ -112,7 +112,7 @@ func (s *Service) ModifyTargetGroup(ctx context.Context, c *principal.Caller, in
 
 // DeleteTargetGroup deletes a target group that no listener uses. As in AWS, it succeeds if there is none.
 func (s *Service) DeleteTargetGroup(ctx context.Context, c *principal.Caller, in *sdk.DeleteTargetGroupInput) (*sdk.DeleteTargetGroupOutput, error) {
-	return &sdk.DeleteTargetGroupOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeleteTargetGroupOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.group(d, c, *in.TargetGroupArn)
 		if isGone(err) {
 			return nil

@@ -5,8 +5,6 @@ package instanceconnect
 import (
 	"context"
 	"crypto/rsa"
-	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,19 +38,12 @@ type Service struct {
 
 // New returns a Service.
 func New(env service.Env) *Service {
-	return &Service{env, operation.NewSteps(env.Control, instanceconnectapi.API().Service, connectRefusal)}
+	return &Service{env, operation.NewSteps(env.Control, instanceconnectapi.API().Service, refusals)}
 }
 
-// connectRefusal puts a refusal of the state machine into the words of EC2 Instance Connect.
-func connectRefusal(err error) error {
-	var refused *fsm.Error
-	switch {
-	case !errors.As(err, &refused):
-		return err
-	case errors.Is(err, fsm.ErrConflict):
-		return protocol.Errorf(http.StatusTooManyRequests, "ThrottlingException", "Other requests are changing the instance or its keys. Try again.")
-	}
-	return fmt.Errorf("no EC2 Instance Connect error code for: %w", err)
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrConflict, "", protocol.Errorf(http.StatusTooManyRequests, "ThrottlingException",
+		"Other requests are changing the instance or its keys. Try again.")),
 }
 
 func invalidArgs(format string, args ...any) *protocol.Error {

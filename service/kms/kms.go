@@ -4,7 +4,6 @@ package kms
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -38,22 +37,15 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, kmsapi.API().Service, refusal)}
+	return &Service{cfg, operation.NewSteps(cfg.Control, kmsapi.API().Service, refusals)}
 }
 
-// refusal puts a refusal of the state machine into the words of KMS.
-func refusal(err error) error {
-	var refused *fsm.Error
-	switch {
-	case !errors.As(err, &refused):
-		return err
-	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return bad("LimitExceededException", "You have exceeded the number of keys for this account: %d. "+
-			"Contact your operator to request a quota increase.", refused.Limit)
-	case errors.Is(err, fsm.ErrConflict):
-		return bad("ConflictException", "The request failed because another operation changed the key at the same time. Please try again.")
-	}
-	return fmt.Errorf("no KMS error code for: %w", err)
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrLimit, fsm.KindQuota, bad("LimitExceededException",
+		"You have exceeded the number of keys for this account: LIMIT. Contact your operator to request a quota "+
+			"increase.")),
+	operation.On(fsm.ErrConflict, "", bad("ConflictException",
+		"The request failed because another operation changed the key at the same time. Please try again.")),
 }
 
 func bad(code, format string, args ...any) *protocol.Error {
@@ -163,18 +155,17 @@ func (s *Service) notPending(x *fsm.CustomerKey) error {
 
 // change changes a key of the caller. If change returns false, the key stays as it is.
 func (s *Service) change(ctx context.Context, c *principal.Caller, id *string, change func(*fsm.Draft, *fsm.CustomerKey) (bool, error)) (x fsm.CustomerKey, err error) {
-	return x, s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		found, err := s.find(v, c, id)
+	return x, s.steps.Change(ctx, func(d *fsm.Draft) error {
+		found, err := s.find(d.View(), c, id)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		d := fsm.NewDraft(v)
 		x, _ = fsm.CustomerKeys.Read(d, found.ID)
 		if changed, err := change(d, &x); err != nil || !changed {
-			return nil, err
+			return err
 		}
 		fsm.CustomerKeys.Save(d, x.ID, x)
-		return d.Command(), nil
+		return nil
 	})
 }
 

@@ -4,8 +4,6 @@ package rbin
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 
 	"hive/awsd/api/rbinapi"
@@ -24,21 +22,15 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg service.Env) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, rbinapi.API().Service, refusal)}
+	return &Service{cfg, operation.NewSteps(cfg.Control, rbinapi.API().Service, refusals)}
 }
 
-// refusal puts a refusal of the state machine into the words of Recycle Bin.
-func refusal(err error) error {
-	var refused *fsm.Error
-	switch {
-	case !errors.As(err, &refused):
-		return err
-	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return exceeded("The account has reached the maximum number of retention rules: %d. Contact your operator to request a quota increase.", refused.Limit)
-	case errors.Is(err, fsm.ErrConflict):
-		return protocol.Errorf(http.StatusInternalServerError, "InternalServerException", "The rules are being changed by other requests. Try again.")
-	}
-	return fmt.Errorf("no Recycle Bin error code for: %w", err)
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrLimit, fsm.KindQuota, exceeded(
+		"The account has reached the maximum number of retention rules: LIMIT. Contact your operator to request a"+
+			" quota increase.")),
+	operation.On(fsm.ErrConflict, "", protocol.Errorf(http.StatusInternalServerError, "InternalServerException",
+		"The rules are being changed by other requests. Try again.")),
 }
 
 func invalid(format string, args ...any) *protocol.Error {
@@ -71,18 +63,9 @@ func (s *Service) read(ctx context.Context, c *principal.Caller, identifier stri
 	return x, err
 }
 
-// decide lets choose decide on the newest state, and records what it has decided.
-func (s *Service) decide(ctx context.Context, choose func(*fsm.Draft) error) error {
-	return s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		d := fsm.NewDraft(v)
-		err := choose(d)
-		return d.Command(), err
-	})
-}
-
 // change changes one of the caller's rules and returns it.
 func (s *Service) change(ctx context.Context, c *principal.Caller, identifier string, change func(*fsm.Draft, *fsm.RetentionRule) error) (x fsm.RetentionRule, err error) {
-	err = s.decide(ctx, func(d *fsm.Draft) (err error) {
+	err = s.steps.Change(ctx, func(d *fsm.Draft) (err error) {
 		if x, err = own(d.View(), c, identifier); err != nil {
 			return err
 		}

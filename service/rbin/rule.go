@@ -126,7 +126,7 @@ func (s *Service) CreateRule(ctx context.Context, c *principal.Caller, in *sdk.C
 	if x.ID, err = s.newID(); err != nil {
 		return nil, err
 	}
-	err = s.decide(ctx, func(d *fsm.Draft) error {
+	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		fsm.RetentionRules.Save(d, x.ID, x)
 		return check(d, &x)
 	})
@@ -184,7 +184,7 @@ func (s *Service) UpdateRule(ctx context.Context, c *principal.Caller, in *sdk.U
 
 // DeleteRule deletes a rule. Resources that it has retained stay until their periods end.
 func (s *Service) DeleteRule(ctx context.Context, c *principal.Caller, in *sdk.DeleteRuleInput) (*sdk.DeleteRuleOutput, error) {
-	return &sdk.DeleteRuleOutput{}, s.decide(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeleteRuleOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := own(d.View(), c, *in.Identifier)
 		if err != nil {
 			return err

@@ -5,7 +5,6 @@ package route53
 import (
 	"context"
 	"encoding/base32"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -31,18 +30,15 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg service.Env) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, route53api.API().Service, refusal)}
+	return &Service{cfg, operation.NewSteps(cfg.Control, route53api.API().Service, refusals)}
 }
 
-// refusal words what the state machine refuses.
-func refusal(err error) error {
-	if errors.Is(err, fsm.ErrConflict) {
-		return bad("PriorRequestNotComplete", "The request was rejected because Route 53 was still processing a prior request.")
-	}
-	return err
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrConflict, "", bad("PriorRequestNotComplete",
+		"The request was rejected because Route 53 was still processing a prior request.")),
 }
 
-func bad(code, format string, args ...any) error {
+func bad(code, format string, args ...any) *protocol.Error {
 	return protocol.Errorf(http.StatusBadRequest, code, format, args...)
 }
 
@@ -87,19 +83,18 @@ const keptChanges = 24 * time.Hour
 // change decides about an account's zones, and records the change for GetChange.
 func (s *Service) change(ctx context.Context, c *principal.Caller, comment *string, choose func(*fsm.Draft) error) (*types.ChangeInfo, error) {
 	var made fsm.ZoneChange
-	err := s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		d := fsm.NewDraft(v)
+	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if err := choose(d); err != nil {
-			return nil, err
+			return err
 		}
 		id, err := s.newID("C")
 		if err != nil {
-			return nil, err
+			return err
 		}
 		made = fsm.ZoneChange{ID: id, Time: s.Clock().UnixMilli(), Comment: aws.ToString(comment)}
 		s.forget(d, account(c))
 		fsm.ZoneChanges.Save(d, fsm.Key(c.Account, id), made)
-		return d.Command(), nil
+		return nil
 	})
 	if err != nil {
 		return nil, err

@@ -31,7 +31,7 @@ func (s *Service) LabelParameterVersion(ctx context.Context, c *principal.Caller
 			out.InvalidLabels = append(out.InvalidLabels, label)
 		}
 	}
-	return out, s.change(ctx, func(d *fsm.Draft) error {
+	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.own(d, c, *in.Name)
 		if err != nil {
 			return err
@@ -72,7 +72,7 @@ func noVersion(number int64, name string) error {
 // UnlabelParameterVersion takes labels from a version.
 func (s *Service) UnlabelParameterVersion(ctx context.Context, c *principal.Caller, in *sdk.UnlabelParameterVersionInput) (*sdk.UnlabelParameterVersionOutput, error) {
 	var out *sdk.UnlabelParameterVersionOutput
-	err := s.change(ctx, func(d *fsm.Draft) error {
+	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		out = &sdk.UnlabelParameterVersionOutput{InvalidLabels: []string{}, RemovedLabels: []string{}}
 		x, err := s.own(d, c, *in.Name)
 		if err != nil {

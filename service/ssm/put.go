@@ -214,7 +214,7 @@ func forgetOldest(d *fsm.Draft, x fsm.Parameter) error {
 
 // DeleteParameter deletes a parameter with all of its versions.
 func (s *Service) DeleteParameter(ctx context.Context, c *principal.Caller, in *sdk.DeleteParameterInput) (*sdk.DeleteParameterOutput, error) {
-	return &sdk.DeleteParameterOutput{}, s.change(ctx, func(d *fsm.Draft) error {
+	return &sdk.DeleteParameterOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.own(d, c, *in.Name)
 		if err == nil {
 			fsm.Parameters.Remove(d, fsm.ParameterKey(x.Account, x.Name))
@@ -226,7 +226,7 @@ func (s *Service) DeleteParameter(ctx context.Context, c *principal.Caller, in *
 // DeleteParameters deletes those of several parameters that exist, and names the others.
 func (s *Service) DeleteParameters(ctx context.Context, c *principal.Caller, in *sdk.DeleteParametersInput) (*sdk.DeleteParametersOutput, error) {
 	var out *sdk.DeleteParametersOutput
-	err := s.change(ctx, func(d *fsm.Draft) error {
+	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		out = &sdk.DeleteParametersOutput{DeletedParameters: []string{}, InvalidParameters: []string{}}
 		for _, name := range in.Names {
 			x, err := s.own(d, c, name)

@@ -58,7 +58,7 @@ func (s *Service) authorizeKey(ctx context.Context, c *principal.Caller, k keyUs
 func (s *Service) changeWithKey(ctx context.Context, c *principal.Caller, choose func(*fsm.Draft, keyUse) error) error {
 	var allowed keyUse
 	for {
-		err := s.change(ctx, func(d *fsm.Draft) error { return choose(d, allowed) })
+		err := s.steps.Change(ctx, func(d *fsm.Draft) error { return choose(d, allowed) })
 		if !errors.As(err, &allowed) {
 			return err
 		}

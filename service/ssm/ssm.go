@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -40,22 +39,15 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, ssmapi.API().Service, refusal)}
+	return &Service{cfg, operation.NewSteps(cfg.Control, ssmapi.API().Service, refusals)}
 }
 
-// refusal puts a refusal of the state machine into the words of Systems Manager.
-func refusal(err error) error {
-	var refused *fsm.Error
-	switch {
-	case !errors.As(err, &refused):
-		return err
-	case errors.Is(err, fsm.ErrLimit) && refused.Kind == fsm.KindQuota:
-		return bad("ParameterLimitExceeded", "You have exceeded the number of parameters for this account: %d. "+
-			"Contact your operator to request a quota increase.", refused.Limit)
-	case errors.Is(err, fsm.ErrConflict):
-		return bad("TooManyUpdates", "There are concurrent updates for a resource that supports one update at a time.")
-	}
-	return fmt.Errorf("no Systems Manager error code for: %w", err)
+var refusals = operation.Refusals{
+	operation.On(fsm.ErrLimit, fsm.KindQuota, bad("ParameterLimitExceeded",
+		"You have exceeded the number of parameters for this account: LIMIT. Contact your operator to request a "+
+			"quota increase.")),
+	operation.On(fsm.ErrConflict, "", bad("TooManyUpdates",
+		"There are concurrent updates for a resource that supports one update at a time.")),
 }
 
 func bad(code, format string, args ...any) *protocol.Error {
@@ -64,15 +56,6 @@ func bad(code, format string, args ...any) *protocol.Error {
 
 func invalid(format string, args ...any) *protocol.Error {
 	return bad("ValidationException", format, args...)
-}
-
-// change reads and decides with choose, and records what it has put into the draft.
-func (s *Service) change(ctx context.Context, choose func(*fsm.Draft) error) error {
-	return s.steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		d := fsm.NewDraft(v)
-		err := choose(d)
-		return d.Command(), err
-	})
 }
 
 func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }

@@ -31,7 +31,7 @@ func (s *Service) tagged(ctx context.Context, c *principal.Caller, kind types.Re
 	if kind != types.ResourceTypeForTaggingParameter {
 		return bad("InvalidResourceType", "The resource type %s is not supported: it must be Parameter.", kind)
 	}
-	err := s.change(ctx, func(d *fsm.Draft) error {
+	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.own(d, c, name)
 		if err != nil {
 			return err

@@ -44,7 +44,7 @@ type Service struct {
 
 // New returns a Service.
 func New(env service.Env, sources Sources) *Service {
-	return &Service{env, operation.NewSteps(env.Control, taggingapi.API().Service, func(err error) error { return err }), sources}
+	return &Service{env, operation.NewSteps(env.Control, taggingapi.API().Service, nil), sources}
 }
 
 // Limits of the API.
