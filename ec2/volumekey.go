@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
@@ -181,16 +180,12 @@ func (s *Service) mayStart(ctx context.Context, c *principal.Caller, ids []strin
 
 // keyNamed returns the key of KMS that a request names by its id, an alias, or the ARN of either. "" is the account's key ring.
 func (s *Service) keyNamed(v *fsm.View, account fsm.AccountID, name string) (fsm.CustomerKeyID, error) {
-	if name == defaultKey || strings.HasSuffix(name, ":"+defaultKey) {
-		return "", nil
-	}
-	ring, ok := fsm.KeyRings.Get(v, account)
-	if ok && (name == ring.ID || name == s.customerKeyARN(account, fsm.CustomerKeyID(ring.ID))) {
-		return "", nil
-	}
-	x, ok := fsm.FindCustomerKey(v, account, name)
+	x, ok := s.keyScope(account).Resolve(v, name)
 	if !ok {
 		return "", base.Invalid("The account has no KMS key '%s'. Specify the ID, an alias or the ARN of one of its keys.", name)
+	}
+	if x == nil {
+		return "", nil
 	}
 	return x.ID, nil
 }
@@ -275,7 +270,7 @@ func (s *Service) sealKey(v *fsm.View, u *keyUser, use keyUse, lineage string, d
 }
 
 func (s *Service) customerKeyARN(account fsm.AccountID, id fsm.CustomerKeyID) string {
-	return "arn:aws:kms:" + s.Region + ":" + string(account) + ":key/" + string(id)
+	return s.keyScope(account).ARN("key/" + string(id))
 }
 
 // KeyARN returns the name of the key that seals a data key, or nil for data that is not encrypted.
@@ -286,5 +281,9 @@ func (s *Service) KeyARN(account fsm.AccountID, sealed []byte) *string {
 	if id, ok := fsm.KeyOf(sealed); ok {
 		return aws.String(s.customerKeyARN(account, id))
 	}
-	return aws.String("arn:aws:kms:" + s.Region + ":" + string(account) + ":" + defaultKey)
+	return aws.String(s.keyScope(account).ARN(defaultKey))
+}
+
+func (s *Service) keyScope(owner fsm.AccountID) fsm.KeyScope {
+	return fsm.KeyScope{Region: s.Region, Account: owner, Managed: defaultKey}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -91,24 +92,48 @@ func AliasesOf(v *View, account AccountID) []KeyAlias {
 	return records(KeyAliases.Scan(v, KeyAliasKey(account, "")))
 }
 
-// FindCustomerKey returns the key of an account that a text names: by its id, its alias, or the ARN of either.
-func FindCustomerKey(v *View, account AccountID, text string) (CustomerKey, bool) {
-	if rest, ok := strings.CutPrefix(text, "arn:"); ok {
-		parts := strings.SplitN(rest, ":", 5)
-		if len(parts) < 5 || AccountID(parts[3]) != account {
-			return CustomerKey{}, false
-		}
-		text = strings.TrimPrefix(parts[4], "key/")
+// ManagedAliasPrefix begins the aliases of the AWS managed key, which is the account's key ring.
+const ManagedAliasPrefix = "alias/aws/"
+
+// ManagedAliases are the names of the AWS managed key: one for each service that encrypts.
+var ManagedAliases = []string{"alias/aws/ebs", "alias/aws/s3", "alias/aws/ssm"}
+
+// KeyScope is where the names of KMS keys are resolved.
+type KeyScope struct {
+	Region  string
+	Account AccountID
+	Managed string // the only one of ManagedAliases that is accepted; "" accepts all
+}
+
+// ARN returns the ARN of "key/ID" or "alias/NAME".
+func (s KeyScope) ARN(resource string) string {
+	return "arn:aws:kms:" + s.Region + ":" + string(s.Account) + ":" + resource
+}
+
+// IsManagedAlias reports whether name is an alias of the AWS managed key, or the ARN of one.
+func (s KeyScope) IsManagedAlias(name string) bool {
+	name = strings.TrimPrefix(name, s.ARN(""))
+	return slices.Contains(ManagedAliases, name) && (s.Managed == "" || s.Managed == name)
+}
+
+// Resolve finds a key of the account by its id, an alias, or the ARN of either. The AWS managed key is nil and true;
+// its aliases resolve even before its first use has created it.
+//
+// The region in the ARN of a customer managed key is not compared: released versions accepted any, and stored bucket
+// settings and launch templates may rely on that.
+func (s KeyScope) Resolve(v *View, name string) (*CustomerKey, bool) {
+	id := name
+	if f := strings.SplitN(name, ":", 6); len(f) == 6 && f[0] == "arn" && f[2] == "kms" && AccountID(f[4]) == s.Account {
+		id = strings.TrimPrefix(f[5], "key/")
 	}
-	if strings.HasPrefix(text, "alias/") {
-		alias, ok := KeyAliases.Get(v, KeyAliasKey(account, text))
-		if !ok {
-			return CustomerKey{}, false
-		}
-		text = string(alias.Key)
+	if alias, ok := KeyAliases.Get(v, KeyAliasKey(s.Account, id)); ok {
+		id = string(alias.Key)
 	}
-	x, ok := CustomerKeys.Get(v, CustomerKeyID(text))
-	return x, ok && x.Account == account
+	if x, ok := CustomerKeys.Get(v, CustomerKeyID(id)); ok && x.Account == s.Account {
+		return &x, true
+	}
+	ring, ok := KeyRings.Get(v, s.Account)
+	return nil, s.IsManagedAlias(name) || ok && (name == ring.ID || name == s.ARN("key/"+ring.ID))
 }
 
 func watchCustomerKey(w *Writer, id CustomerKeyID, old, now *CustomerKey) {

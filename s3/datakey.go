@@ -33,23 +33,20 @@ type Keys interface {
 // The account's key ring is shown as the key that AWS manages for S3 in each account.
 const managedKey = "alias/aws/s3"
 
-func (s *Service) keyARN(owner fsm.AccountID, name string) string {
-	return "arn:aws:kms:" + s.cfg.Region + ":" + string(owner) + ":" + name
+func (s *Service) keyScope(owner fsm.AccountID) fsm.KeyScope {
+	return fsm.KeyScope{Region: s.cfg.Region, Account: owner, Managed: managedKey}
 }
 
 // kmsKey returns the key that the bucket's owner has made in KMS under a name, or nil if the name stands for the owner's key
 // ring: its alias, its id, the ARNs of both, and no name.
 func (s *Service) kmsKey(ctx context.Context, owner fsm.AccountID, name string) (*fsm.CustomerKey, error) {
-	if name == "" || name == managedKey || name == s.keyARN(owner, managedKey) {
+	if name == "" || s.keyScope(owner).IsManagedAlias(name) {
 		return nil, nil //nolint:nilnil // nil is the key ring
 	}
 	var found *fsm.CustomerKey
 	find := func(v *fsm.View) error {
-		if x, ok := fsm.FindCustomerKey(v, owner, name); ok {
-			found = &x
-			return nil
-		}
-		if ring, ok := fsm.KeyRings.Get(v, owner); ok && (name == ring.ID || name == s.keyARN(owner, "key/"+ring.ID)) {
+		if x, ok := s.keyScope(owner).Resolve(v, name); ok {
+			found = x
 			return nil
 		}
 		return noSuchKMSKey.says("Key '" + name + "' does not exist")
@@ -106,7 +103,7 @@ func (s *Service) mayUse(ctx context.Context, sc objectScope, c *fsm.Crypt, x *f
 		return err
 	}
 	if x != nil {
-		use.Key = s.keyARN(x.Account, "key/"+string(x.ID))
+		use.Key = s.keyScope(x.Account).ARN("key/" + string(x.ID))
 		if x.Deletion != 0 {
 			return pendingKMSKey.says(use.Key + " is pending deletion.")
 		}

@@ -229,7 +229,8 @@ func (s *Service) cryptHeaders(c *fsm.Crypt, caller *principal.Caller, bucket fs
 	if c.CustomerKey != "" {
 		name = "key/" + string(c.CustomerKey)
 	}
-	h := cryptHeaders{method: types.ServerSideEncryptionAwsKms, key: aws.String(s.keyARN(ownerFor(caller, bucket), name))}
+	arn := s.keyScope(ownerFor(caller, bucket)).ARN(name)
+	h := cryptHeaders{method: types.ServerSideEncryptionAwsKms, key: &arn}
 	if c.Context != "" {
 		h.context = &c.Context
 	}

@@ -18,8 +18,8 @@ var aliasForm = regexp.MustCompile(`^alias/[a-zA-Z0-9:/_-]{1,250}$`)
 
 func checkAlias(name string) error {
 	switch {
-	case strings.HasPrefix(name, servicePrefix):
-		return bad("NotAuthorizedException", "The prefix %s is reserved: choose another name.", servicePrefix)
+	case strings.HasPrefix(name, fsm.ManagedAliasPrefix):
+		return bad("NotAuthorizedException", "The prefix %s is reserved: choose another name.", fsm.ManagedAliasPrefix)
 	case !aliasForm.MatchString(name):
 		return bad("InvalidAliasNameException", "Alias must start with the prefix \"alias/\", followed by letters, numbers and the symbols :/_-.")
 	}
@@ -99,7 +99,7 @@ func (s *Service) ListAliases(ctx context.Context, c *principal.Caller, in *sdk.
 	var rows []fsm.KeyAlias
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
 		rows = fsm.AliasesOf(v, account(c))
-		own, ok := serviceKey(v, account(c), aws.ToString(in.KeyId))
+		own, ok := s.serviceKey(v, account(c), aws.ToString(in.KeyId))
 		asked := own.ID
 		if in.KeyId != nil && !ok {
 			x, err := s.find(v, c, in.KeyId)
@@ -109,8 +109,8 @@ func (s *Service) ListAliases(ctx context.Context, c *principal.Caller, in *sdk.
 			asked = x.ID
 		}
 		if own.ID != "" {
-			for _, service := range serviceAliases {
-				rows = append(rows, fsm.KeyAlias{Account: account(c), Name: servicePrefix + service, Key: own.ID, Created: own.Created, Updated: own.Created})
+			for _, name := range fsm.ManagedAliases {
+				rows = append(rows, fsm.KeyAlias{Account: account(c), Name: name, Key: own.ID, Created: own.Created, Updated: own.Created})
 			}
 		}
 		if in.KeyId != nil {

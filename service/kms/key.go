@@ -99,14 +99,15 @@ func (s *Service) DescribeKey(ctx context.Context, c *principal.Caller, in *sdk.
 	if err := supports(in, "KeyId"); err != nil {
 		return nil, err
 	}
-	if isServiceAlias(*in.KeyId) { // as in AWS, the question creates the key: Terraform asks before any service has needed it
+	// As in AWS, this creates the key: Terraform asks before any service has needed it.
+	if s.keyScope(account(c)).IsManagedAlias(*in.KeyId) {
 		if err := s.cfg.Keys.Create(ctx, account(c)); err != nil {
 			return nil, err
 		}
 	}
 	var out *types.KeyMetadata
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
-		if x, ok := serviceKey(v, account(c), *in.KeyId); ok {
+		if x, ok := s.serviceKey(v, account(c), *in.KeyId); ok {
 			out = s.metadata(&x, types.KeyManagerTypeAws)
 			return nil
 		}
@@ -124,7 +125,7 @@ func (s *Service) DescribeKey(ctx context.Context, c *principal.Caller, in *sdk.
 func (s *Service) ListKeys(ctx context.Context, c *principal.Caller, in *sdk.ListKeysInput) (*sdk.ListKeysOutput, error) {
 	var ids []string
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
-		if x, ok := serviceKey(v, account(c), servicePrefix+serviceAliases[0]); ok {
+		if x, ok := s.serviceKey(v, account(c), fsm.ManagedAliases[0]); ok {
 			ids = append(ids, string(x.ID))
 		}
 		for id := range fsm.CustomerKeys.KeysBy(v, fsm.ByAccount, c.Account) {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -73,19 +72,17 @@ func moment(ms int64) *time.Time {
 }
 
 func (s *Service) arn(owner fsm.AccountID, resource string) *string {
-	return aws.String("arn:aws:kms:" + s.cfg.Region + ":" + string(owner) + ":" + resource)
+	return aws.String(s.keyScope(owner).ARN(resource))
 }
 
 func (s *Service) keyARN(x *fsm.CustomerKey) *string { return s.arn(x.Account, "key/"+string(x.ID)) }
 
-// servicePrefix begins the aliases of the key that services use for an account's data.
-const servicePrefix = "alias/aws/"
-
-// serviceAliases are the services that encrypt with it.
-var serviceAliases = []string{"ebs", "s3", "ssm"}
+func (s *Service) keyScope(owner fsm.AccountID) fsm.KeyScope {
+	return fsm.KeyScope{Region: s.cfg.Region, Account: owner}
+}
 
 // serviceKey returns the account's ring in the form of a key, and whether a text names it. Each account has one ring for all services.
-func serviceKey(v *fsm.View, owner fsm.AccountID, text string) (fsm.CustomerKey, bool) {
+func (s *Service) serviceKey(v *fsm.View, owner fsm.AccountID, text string) (fsm.CustomerKey, bool) {
 	ring, ok := fsm.KeyRings.Get(v, owner)
 	if !ok || len(ring.Versions) == 0 {
 		return fsm.CustomerKey{}, false
@@ -93,23 +90,17 @@ func serviceKey(v *fsm.View, owner fsm.AccountID, text string) (fsm.CustomerKey,
 	x := fsm.CustomerKey{
 		ID: fsm.CustomerKeyID(ring.ID), Account: owner, Description: "Key that Hive's services use for the data of this account", Created: ring.Versions[0].Created,
 	}
-	return x, isServiceAlias(text) || lastName(text) == ring.ID
+	customer, ok := s.keyScope(owner).Resolve(v, text)
+	return x, ok && customer == nil
 }
-
-// isServiceAlias reports whether a text is the name or the ARN of a service's alias.
-func isServiceAlias(text string) bool {
-	return strings.Contains(text, servicePrefix) && slices.Contains(serviceAliases, lastName(text))
-}
-
-func lastName(text string) string { return text[strings.LastIndexAny(text, ":/")+1:] }
 
 // find returns the key that a request names.
 func (s *Service) find(v *fsm.View, c *principal.Caller, id *string) (fsm.CustomerKey, error) {
 	text := aws.ToString(id)
-	if x, ok := fsm.FindCustomerKey(v, account(c), text); ok {
-		return x, nil
+	if x, _ := s.keyScope(account(c)).Resolve(v, text); x != nil {
+		return *x, nil
 	}
-	if _, ok := serviceKey(v, account(c), text); ok {
+	if _, ok := s.serviceKey(v, account(c), text); ok {
 		return fsm.CustomerKey{}, bad("UnsupportedOperationException", "The key %s can be used only by services. Create a customer managed key.", text)
 	}
 	return fsm.CustomerKey{}, s.notFound(c, text)
@@ -117,7 +108,7 @@ func (s *Service) find(v *fsm.View, c *principal.Caller, id *string) (fsm.Custom
 
 // inspect is find for operations that only read. They also answer for the AWS managed key.
 func (s *Service) inspect(v *fsm.View, c *principal.Caller, id *string) (fsm.CustomerKey, error) {
-	x, ok := serviceKey(v, account(c), aws.ToString(id))
+	x, ok := s.serviceKey(v, account(c), aws.ToString(id))
 	if !ok {
 		return s.find(v, c, id)
 	}

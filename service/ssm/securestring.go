@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/ssm"
@@ -15,21 +13,20 @@ import (
 	"hive/fsm"
 )
 
+func (s *Service) keyScope(owner fsm.AccountID) fsm.KeyScope {
+	return fsm.KeyScope{Region: s.cfg.Region, Account: owner, Managed: defaultKey}
+}
+
 // keyNamed returns an enabled key of the account, or nil if the name stands for the AWS managed key.
-func keyNamed(v *fsm.View, owner fsm.AccountID, name string) (*fsm.CustomerKey, error) {
-	ring, _ := fsm.KeyRings.Get(v, owner)
-	_, resource, _ := strings.Cut(name, ":"+string(owner)+":")
-	if short := cmp.Or(resource, name); slices.Contains([]string{"", defaultKey, ring.ID, "key/" + ring.ID}, short) {
-		return nil, nil
-	}
-	x, ok := fsm.FindCustomerKey(v, owner, name)
+func (s *Service) keyNamed(v *fsm.View, owner fsm.AccountID, name string) (*fsm.CustomerKey, error) {
+	x, ok := s.keyScope(owner).Resolve(v, cmp.Or(name, defaultKey))
 	switch {
 	case !ok:
 		return nil, bad("InvalidKeyId", "The account has no KMS key %s.", name)
-	case x.Disabled || x.Deletion != 0:
+	case x != nil && (x.Disabled || x.Deletion != 0):
 		return nil, bad("InvalidKeyId", "The KMS key %s is disabled or pending deletion: enable it.", name)
 	}
-	return &x, nil
+	return x, nil
 }
 
 // keyUse is an operation of KMS for a parameter. As an error, it interrupts a decision that needs the permission,
@@ -45,7 +42,7 @@ func (k keyUse) Error() string { return "kms:" + k.operation + " is not authoriz
 func (s *Service) authorizeKey(ctx context.Context, c *principal.Caller, k keyUse) error {
 	use := principal.KeyUse{Operation: k.operation, Context: map[string]string{"PARAMETER_ARN": k.parameter}}
 	if k.key != "" {
-		use.Key = "arn:aws:kms:" + s.cfg.Region + ":" + c.Account + ":key/" + string(k.key)
+		use.Key = s.keyScope(account(c)).ARN("key/" + string(k.key))
 	}
 	if may, err := s.cfg.MayUseKey(ctx, c, use); may || err != nil {
 		return err
@@ -72,7 +69,7 @@ func (s *Service) changeWithKey(ctx context.Context, c *principal.Caller, choose
 // customer managed key has encrypted, so rotations and backups treat all values alike.
 func (s *Service) seal(v *fsm.View, x found, in *sdk.PutParameterInput, allowed keyUse) (fsm.ParameterVersion, error) {
 	out, value := x.version, []byte(*in.Value)
-	key, err := keyNamed(v, x.Account, aws.ToString(in.KeyId))
+	key, err := s.keyNamed(v, x.Account, aws.ToString(in.KeyId))
 	if err != nil {
 		return out, err
 	}
@@ -108,7 +105,7 @@ func (s *Service) open(ctx context.Context, c *principal.Caller, x found) ([]byt
 	}
 	var key *fsm.CustomerKey
 	err = s.cfg.Control.View(func(v *fsm.View) (err error) {
-		key, err = keyNamed(v, x.Account, string(id))
+		key, err = s.keyNamed(v, x.Account, string(id))
 		return err
 	})
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 func (r *request) customerKey(text *string) target {
 	kind, id := r.needs.kind("kms", "key"), aws.ToString(text)
 	if r.view != nil {
-		if x, ok := fsm.FindCustomerKey(r.view, r.account(), id); ok {
+		if x, _ := (fsm.KeyScope{Region: r.needs.region, Account: r.account()}).Resolve(r.view, id); x != nil {
 			return kind.named(r.env, string(x.ID))
 		}
 	}
@@ -41,7 +41,7 @@ func (r *request) madeBy(ciphertext []byte, named *string) target {
 	}
 	id, ok := fsm.KeyOf(ciphertext)
 	if ok && r.view != nil {
-		_, ok = fsm.FindCustomerKey(r.view, r.account(), string(id))
+		ok = r.customerKey(aws.String(string(id))).found
 	}
 	if !ok {
 		return r.needs.kind("kms", "key").any(r.env)
