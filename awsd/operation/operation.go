@@ -145,3 +145,12 @@ func Each[T, O any](rows []T, out func(T) O) []O {
 	}
 	return all
 }
+
+// Time converts a record's Unix milliseconds for a response. 0 is no time.
+func Time(ms int64) *time.Time {
+	if ms == 0 {
+		return nil
+	}
+	t := time.UnixMilli(ms).UTC()
+	return &t
+}

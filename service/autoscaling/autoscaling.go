@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
 	"hive/awsd/api/autoscalingapi"
@@ -77,13 +76,6 @@ func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account
 // root returns the root user of an account, as whom its groups call other services.
 func (s *Service) root(owner fsm.AccountID) *principal.Caller {
 	return &principal.Caller{Account: string(owner), ARN: principal.RootARN(string(owner)), UserID: string(owner), Root: true, Region: s.cfg.Region}
-}
-
-func moment(ms int64) *time.Time {
-	if ms == 0 {
-		return nil
-	}
-	return aws.Time(time.UnixMilli(ms).UTC())
 }
 
 func given(s string) *string {

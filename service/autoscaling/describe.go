@@ -74,7 +74,7 @@ func (s *Service) DescribeAutoScalingGroups(ctx context.Context, c *principal.Ca
 func (s *Service) groupOut(r row) types.AutoScalingGroup {
 	g, d := r.ScalingGroup, r.def
 	out := types.AutoScalingGroup{
-		AutoScalingGroupName: &g.Name, AutoScalingGroupARN: aws.String(g.ARN(s.cfg.Region)), CreatedTime: moment(g.Created), MinSize: &g.Min, MaxSize: &g.Max, DesiredCapacity: &g.Desired,
+		AutoScalingGroupName: &g.Name, AutoScalingGroupARN: aws.String(g.ARN(s.cfg.Region)), CreatedTime: operation.Time(g.Created), MinSize: &g.Min, MaxSize: &g.Max, DesiredCapacity: &g.Desired,
 		AvailabilityZones: append([]string{}, r.zones...), VPCZoneIdentifier: aws.String(aws.ToString(d.VPCZoneIdentifier)),
 		DefaultCooldown: aws.Int32(cooldown(&d)), DefaultInstanceWarmup: d.DefaultInstanceWarmup, InstanceMaintenancePolicy: d.InstanceMaintenancePolicy, DesiredCapacityType: d.DesiredCapacityType,
 		HealthCheckType: cmp.Or(d.HealthCheckType, aws.String("EC2")), HealthCheckGracePeriod: cmp.Or(d.HealthCheckGracePeriod, new(int32)),

@@ -10,6 +10,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/fsm"
 )
 
@@ -41,7 +42,7 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 	}
 	if g.Desired > 0 {
 		g.Scaled = g.Created
-		g.Why = fmt.Sprintf("At %s a user request created an AutoScalingGroup changing the desired capacity from 0 to %d.", moment(g.Created).Format("2006-01-02T15:04:05Z"), g.Desired)
+		g.Why = fmt.Sprintf("At %s a user request created an AutoScalingGroup changing the desired capacity from 0 to %d.", operation.Time(g.Created).Format("2006-01-02T15:04:05Z"), g.Desired)
 	}
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		if err := nameIsFree(v, &g); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
+	"hive/awsd/operation"
 	"hive/fsm"
 )
 
@@ -154,7 +155,7 @@ func (l *look) reach(x *refresh) error {
 	}
 	x.Until = l.after(*cmp.Or(p.CheckpointDelay, aws.Int32(checkpointDelay)))
 	x.Moved = x.Until
-	x.Reason = fmt.Sprintf("Waiting at a checkpoint, with %d%% replaced, until %s.", x.percentage(), moment(x.Until).Format(time.RFC3339))
+	x.Reason = fmt.Sprintf("Waiting at a checkpoint, with %d%% replaced, until %s.", x.percentage(), operation.Time(x.Until).Format(time.RFC3339))
 	return nil
 }
 
@@ -228,7 +229,7 @@ func (l *look) fail(x *refresh, reason string) (err error) {
 func (l *look) rollBack(x *refresh, reason string) {
 	x.Status, x.Reason, x.Rolled = rollingBack, reason, l.now.UnixMilli()
 	x.Undone = &types.RollbackDetails{
-		RollbackReason: &reason, RollbackStartTime: moment(x.Rolled), PercentageCompleteOnRollback: aws.Int32(x.percentage()), InstancesToUpdateOnRollback: aws.Int32(int32(len(x.Old))),
+		RollbackReason: &reason, RollbackStartTime: operation.Time(x.Rolled), PercentageCompleteOnRollback: aws.Int32(x.percentage()), InstancesToUpdateOnRollback: aws.Int32(int32(len(x.Old))),
 	}
 	l.choose(x, func(m *fsm.ScalingMember) bool {
 		return m.Launched >= x.Began && !slices.Contains(x.Old, m.Instance) && (byAttributes(&l.def) || !l.matches(m))

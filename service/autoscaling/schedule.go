@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/cron"
@@ -181,7 +182,7 @@ func (s *Service) DescribeScheduledActions(ctx context.Context, c *principal.Cal
 	})
 	out, err := describe(all, func(p *fsm.ScalingPart, x *types.ScheduledUpdateGroupAction) {
 		x.AutoScalingGroupName, x.ScheduledActionARN = &p.GroupName, aws.String(p.ARN(s.cfg.Region))
-		x.StartTime = cmp.Or(x.StartTime, moment(p.Due))
+		x.StartTime = cmp.Or(x.StartTime, operation.Time(p.Due))
 		x.Time = x.StartTime
 	})
 	return &sdk.DescribeScheduledActionsOutput{NextToken: next, ScheduledUpdateGroupActions: out}, err

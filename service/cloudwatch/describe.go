@@ -74,16 +74,11 @@ func pageOf(token *string, most *int32, usual int) (operation.Page, error) {
 	return p, nil
 }
 
-func moment(ms int64) *time.Time {
-	t := time.UnixMilli(ms).UTC()
-	return &t
-}
-
 func (s *Service) alarmOut(x fsm.Alarm) (types.MetricAlarm, error) {
 	d, err := definitionOf(x)
 	return types.MetricAlarm{
-		AlarmName: &x.Name, AlarmArn: aws.String(x.ARN(s.cfg.Region)), ActionsEnabled: aws.Bool(!x.Quiet), AlarmConfigurationUpdatedTimestamp: moment(x.Defined),
-		StateValue: types.StateValue(x.State), StateReason: &x.Reason, StateReasonData: given(x.ReasonData), StateUpdatedTimestamp: moment(x.Judged), StateTransitionedTimestamp: moment(x.Turned),
+		AlarmName: &x.Name, AlarmArn: aws.String(x.ARN(s.cfg.Region)), ActionsEnabled: aws.Bool(!x.Quiet), AlarmConfigurationUpdatedTimestamp: operation.Time(x.Defined),
+		StateValue: types.StateValue(x.State), StateReason: &x.Reason, StateReasonData: given(x.ReasonData), StateUpdatedTimestamp: operation.Time(x.Judged), StateTransitionedTimestamp: operation.Time(x.Turned),
 		AlarmDescription: d.AlarmDescription, AlarmActions: texts(d.AlarmActions), OKActions: texts(d.OKActions), InsufficientDataActions: texts(d.InsufficientDataActions),
 		MetricName: d.MetricName, Namespace: d.Namespace, Statistic: d.Statistic, ExtendedStatistic: d.ExtendedStatistic, Dimensions: append([]types.Dimension{}, d.Dimensions...),
 		Period: d.Period, Unit: d.Unit, EvaluationPeriods: d.EvaluationPeriods, DatapointsToAlarm: d.DatapointsToAlarm, Threshold: d.Threshold,
@@ -166,7 +161,7 @@ func (s *Service) DescribeAlarmHistory(ctx context.Context, c *principal.Caller,
 	rows, out.NextToken = operation.Cut(page, rows, func(e event) string { return e.key })
 	for _, e := range rows {
 		out.AlarmHistoryItems = append(out.AlarmHistoryItems, types.AlarmHistoryItem{
-			AlarmName: &e.name, AlarmType: types.AlarmTypeMetricAlarm, Timestamp: moment(e.Time), HistoryItemType: types.HistoryItemType(e.Kind), HistorySummary: &e.Summary, HistoryData: given(e.Data),
+			AlarmName: &e.name, AlarmType: types.AlarmTypeMetricAlarm, Timestamp: operation.Time(e.Time), HistoryItemType: types.HistoryItemType(e.Kind), HistorySummary: &e.Summary, HistoryData: given(e.Data),
 		})
 	}
 	return out, nil

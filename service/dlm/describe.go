@@ -3,7 +3,6 @@ package dlm
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/dlm"
@@ -38,7 +37,7 @@ func (s *Service) GetLifecyclePolicy(ctx context.Context, c *principal.Caller, i
 	is, message := state(&x)
 	return &sdk.GetLifecyclePolicyOutput{Policy: &types.LifecyclePolicy{
 		PolicyId: aws.String(string(x.ID)), PolicyArn: aws.String(x.ARN(s.cfg.Region)), Description: &x.Description, ExecutionRoleArn: &x.Role, State: is, StatusMessage: &message,
-		DateCreated: moment(x.Created), DateModified: moment(x.Modified), PolicyDetails: details, Tags: tagsOut(x.Tags), DefaultPolicy: aws.Bool(x.Default != ""),
+		DateCreated: operation.Time(x.Created), DateModified: operation.Time(x.Modified), PolicyDetails: details, Tags: tagsOut(x.Tags), DefaultPolicy: aws.Bool(x.Default != ""),
 	}}, nil
 }
 
@@ -50,8 +49,6 @@ func (s *Service) own(ctx context.Context, c *principal.Caller, id string) (x fs
 	})
 	return x, err
 }
-
-func moment(ms int64) *time.Time { return aws.Time(time.UnixMilli(ms).UTC()) }
 
 // GetLifecyclePolicies lists policies. Of a filter with several values, one is enough.
 func (s *Service) GetLifecyclePolicies(ctx context.Context, c *principal.Caller, in *sdk.GetLifecyclePoliciesInput) (*sdk.GetLifecyclePoliciesOutput, error) {

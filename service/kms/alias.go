@@ -131,7 +131,7 @@ func (s *Service) ListAliases(ctx context.Context, c *principal.Caller, in *sdk.
 	rows, next, err := page(rows, in.Limit, in.Marker, aliasName)
 	return &sdk.ListAliasesOutput{NextMarker: next, Truncated: next != nil, Aliases: operation.Each(rows, func(x fsm.KeyAlias) types.AliasListEntry {
 		return types.AliasListEntry{
-			AliasName: &x.Name, AliasArn: s.arn(x.Account, x.Name), TargetKeyId: aws.String(string(x.Key)), CreationDate: moment(x.Created), LastUpdatedDate: moment(x.Updated),
+			AliasName: &x.Name, AliasArn: s.arn(x.Account, x.Name), TargetKeyId: aws.String(string(x.Key)), CreationDate: operation.Time(x.Created), LastUpdatedDate: operation.Time(x.Updated),
 		}
 	})}, err
 }

@@ -29,14 +29,14 @@ const (
 
 func (s *Service) metadata(x *fsm.CustomerKey, manager types.KeyManagerType) *types.KeyMetadata {
 	out := &types.KeyMetadata{
-		KeyId: aws.String(string(x.ID)), AWSAccountId: aws.String(string(x.Account)), Arn: s.keyARN(x), CreationDate: moment(x.Created), Description: &x.Description,
+		KeyId: aws.String(string(x.ID)), AWSAccountId: aws.String(string(x.Account)), Arn: s.keyARN(x), CreationDate: operation.Time(x.Created), Description: &x.Description,
 		Enabled: true, KeyState: types.KeyStateEnabled, KeyManager: manager, KeyUsage: types.KeyUsageTypeEncryptDecrypt, KeySpec: types.KeySpecSymmetricDefault,
 		CustomerMasterKeySpec: types.CustomerMasterKeySpecSymmetricDefault, Origin: types.OriginTypeAwsKms, MultiRegion: aws.Bool(false),
 		EncryptionAlgorithms: []types.EncryptionAlgorithmSpec{types.EncryptionAlgorithmSpecSymmetricDefault},
 	}
 	switch {
 	case x.Deletion != 0:
-		out.Enabled, out.KeyState, out.DeletionDate = false, types.KeyStatePendingDeletion, moment(x.Deletion)
+		out.Enabled, out.KeyState, out.DeletionDate = false, types.KeyStatePendingDeletion, operation.Time(x.Deletion)
 	case x.Disabled:
 		out.Enabled, out.KeyState = false, types.KeyStateDisabled
 	}
@@ -192,7 +192,7 @@ func (s *Service) ScheduleKeyDeletion(ctx context.Context, c *principal.Caller, 
 		return nil, err
 	}
 	s.cfg.Log.InfoContext(ctx, "key deletion scheduled", "key", x.ID, "account", c.Account, "by", c.ARN, "days", days)
-	return &sdk.ScheduleKeyDeletionOutput{KeyId: s.keyARN(&x), DeletionDate: moment(x.Deletion), KeyState: types.KeyStatePendingDeletion, PendingWindowInDays: &days}, nil
+	return &sdk.ScheduleKeyDeletionOutput{KeyId: s.keyARN(&x), DeletionDate: operation.Time(x.Deletion), KeyState: types.KeyStatePendingDeletion, PendingWindowInDays: &days}, nil
 }
 
 // CancelKeyDeletion keeps a key whose deletion is scheduled. The key is disabled afterwards, as in AWS.

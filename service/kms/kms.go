@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
@@ -62,14 +61,6 @@ func supports(in any, members ...string) error {
 }
 
 func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
-
-func moment(ms int64) *time.Time {
-	if ms == 0 {
-		return nil
-	}
-	t := time.UnixMilli(ms).UTC()
-	return &t
-}
 
 func (s *Service) arn(owner fsm.AccountID, resource string) *string {
 	return aws.String(s.keyScope(owner).ARN(resource))

@@ -66,7 +66,7 @@ func (s *Service) GetKeyRotationStatus(ctx context.Context, c *principal.Caller,
 		}
 		out.KeyId = s.keyARN(&x)
 		if x.Period != 0 {
-			out.KeyRotationEnabled, out.RotationPeriodInDays, out.NextRotationDate = true, &x.Period, moment(x.Rotation)
+			out.KeyRotationEnabled, out.RotationPeriodInDays, out.NextRotationDate = true, &x.Period, operation.Time(x.Rotation)
 		}
 		return nil
 	})
@@ -112,7 +112,7 @@ func (s *Service) ListKeyRotations(ctx context.Context, c *principal.Caller, in 
 		if slices.Contains(x.OnDemand, v.Number) {
 			how = types.RotationTypeOnDemand
 		}
-		return types.RotationsListEntry{KeyId: aws.String(string(x.ID)), RotationDate: moment(v.Created), RotationType: how}
+		return types.RotationsListEntry{KeyId: aws.String(string(x.ID)), RotationDate: operation.Time(v.Created), RotationType: how}
 	})}, err
 }
 

@@ -157,7 +157,7 @@ func (s *Service) DescribeParameters(ctx context.Context, c *principal.Caller, i
 func (s *Service) described(x found) types.ParameterMetadata {
 	v := x.version
 	return types.ParameterMetadata{
-		ARN: s.arn(x.Parameter), AllowedPattern: given(v.AllowedPattern), DataType: &v.DataType, Description: given(v.Description), KeyId: keyOf(v), LastModifiedDate: moment(v.Modified),
+		ARN: s.arn(x.Parameter), AllowedPattern: given(v.AllowedPattern), DataType: &v.DataType, Description: given(v.Description), KeyId: keyOf(v), LastModifiedDate: operation.Time(v.Modified),
 		LastModifiedUser: &v.ModifiedBy, Name: &x.Name, Policies: []types.ParameterInlinePolicy{}, Tier: types.ParameterTier(v.Tier), Type: types.ParameterType(v.Type), Version: v.Number,
 	}
 }
@@ -210,7 +210,7 @@ func (s *Service) GetParameterHistory(ctx context.Context, c *principal.Caller, 
 			return nil, err
 		}
 		out.Parameters = append(out.Parameters, types.ParameterHistory{
-			AllowedPattern: given(v.AllowedPattern), DataType: &v.DataType, Description: given(v.Description), KeyId: keyOf(v), Labels: append([]string{}, v.Labels...), LastModifiedDate: moment(v.Modified),
+			AllowedPattern: given(v.AllowedPattern), DataType: &v.DataType, Description: given(v.Description), KeyId: keyOf(v), Labels: append([]string{}, v.Labels...), LastModifiedDate: operation.Time(v.Modified),
 			LastModifiedUser: &v.ModifiedBy, Name: &x.Name, Policies: []types.ParameterInlinePolicy{}, Tier: types.ParameterTier(v.Tier), Type: types.ParameterType(v.Type), Value: value, Version: v.Number,
 		})
 	}

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ssm/types"
@@ -150,11 +149,6 @@ func (s *Service) arn(x fsm.Parameter) *string {
 	return aws.String("arn:aws:ssm:" + s.cfg.Region + ":" + string(x.Account) + ":parameter" + fsm.ARNName(x.Name))
 }
 
-func moment(ms int64) *time.Time {
-	t := time.UnixMilli(ms).UTC()
-	return &t
-}
-
 // value returns the value of a version. A SecureString that is not to be decrypted is answered as it is sealed.
 func (s *Service) value(ctx context.Context, c *principal.Caller, of found, decrypt *bool) (*string, error) {
 	x := of.version
@@ -172,7 +166,7 @@ func (s *Service) value(ctx context.Context, c *principal.Caller, of found, decr
 func (s *Service) out(ctx context.Context, c *principal.Caller, x found, decrypt *bool) (types.Parameter, error) {
 	value, err := s.value(ctx, c, x, decrypt)
 	out := types.Parameter{
-		ARN: s.arn(x.Parameter), DataType: &x.version.DataType, LastModifiedDate: moment(x.version.Modified), Name: &x.Name,
+		ARN: s.arn(x.Parameter), DataType: &x.version.DataType, LastModifiedDate: operation.Time(x.version.Modified), Name: &x.Name,
 		Type: types.ParameterType(x.version.Type), Value: value, Version: x.version.Number,
 	}
 	if x.selector != "" {
