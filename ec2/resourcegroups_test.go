@@ -21,6 +21,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/s3"
 	"hive/service"
 	"hive/service/iam"
 	"hive/service/tagging"
@@ -206,5 +207,20 @@ func TestWhatIAMHasIsTaggedByARN(t *testing.T) {
 
 func taggingAPI(r *rig, users *iam.Service) *tagging.Service {
 	env := service.Env{Region: ec2test.Region, Control: r.Group, Log: slog.New(slog.DiscardHandler)}
-	return tagging.New(env, tagging.Sources{"ec2": r.service, "iam": users})
+	return tagging.New(env, tagging.Sources{"ec2": r.service, "iam": users, "s3": s3.NewControl(s3.New(s3.Config{}))})
+}
+
+func TestWhatIsNamedByARNComesOnOnePage(t *testing.T) {
+	r := newRig(t)
+	tagging := taggingAPI(r, entities(r))
+	var arns []string
+	for i := range 100 {
+		name := fsm.BucketName(fmt.Sprintf("bucket-%03d", i))
+		r.Must(&fsm.CreateBucket{Name: name, Owner: ec2test.AliceID, Region: ec2test.Region, Created: 1, Tags: []fsm.Tag{{Key: "k"}}})
+		arns = append(arns, name.Resource())
+	}
+	out, err := tagging.GetResources(t.Context(), ec2test.Alice, &groups.GetResourcesInput{ResourceARNList: arns})
+	if err != nil || len(out.ResourceTagMappingList) != 100 || *out.PaginationToken != "" {
+		t.Errorf("%d, %v", len(out.ResourceTagMappingList), err)
+	}
 }
