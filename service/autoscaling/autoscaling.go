@@ -4,12 +4,11 @@ package autoscaling
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"net/http"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	"github.com/google/uuid"
 
 	"hive/awsd/api/autoscalingapi"
 	"hive/awsd/auth/principal"
@@ -87,10 +86,6 @@ func given(s string) *string {
 
 // newID draws a UUID.
 func (s *Service) newID() (string, error) {
-	var b [16]byte
-	if _, err := io.ReadFull(s.cfg.Rand, b[:]); err != nil {
-		return "", fmt.Errorf("generate an ID: %w", err)
-	}
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil
+	id, err := uuid.NewRandomFromReader(s.cfg.Rand)
+	return id.String(), err
 }

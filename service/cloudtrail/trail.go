@@ -10,7 +10,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"slices"
@@ -20,25 +19,19 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/google/uuid"
 
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/tick"
+	"hive/service"
 	"hive/service/iam/actions"
 )
 
-// Group is the part of the control group that this package uses.
-type Group interface {
-	Propose(ctx context.Context, cmd fsm.Command) error
-	ReadIndex(ctx context.Context) error
-	View(fn func(*fsm.View) error) error
-	Changed(tables ...fsm.AnyTable) <-chan struct{}
-}
-
 // Config holds the dependencies of a Trail.
 type Config struct {
-	Group  Group
+	Group  service.Group
 	Node   fsm.NodeID
 	Region string
 	Leader func() bool // whether this node leads the control group; the leader prunes
@@ -442,13 +435,11 @@ func (t *Trail) index() (index uint64) {
 }
 
 func (t *Trail) uuid() string {
-	var b [16]byte
 	t.mu.Lock()
-	_, err := io.ReadFull(t.cfg.Rand, b[:])
+	id, err := uuid.NewRandomFromReader(t.cfg.Rand)
 	t.mu.Unlock()
 	if err != nil {
 		t.cfg.Log.Error("cannot generate a unique audit event ID", "err", err)
 	}
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+	return id.String()
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
 
 	"hive/awsd/auth/principal"
-	"hive/awsd/operation"
 	"hive/fsm"
 )
 
@@ -174,8 +173,11 @@ func (s *Service) message(x fsm.Alarm, d *definition) ([]byte, error) {
 		trigger["StatisticType"], trigger["ExtendedStatistic"] = "ExtendedStatistic", *d.ExtendedStatistic
 	}
 	return json.Marshal(map[string]any{
-		"AlarmName": x.Name, "AlarmDescription": d.AlarmDescription, "AWSAccountId": x.Account, "AlarmConfigurationUpdatedTimestamp": operation.Time(x.Defined).Format("2006-01-02T15:04:05.000-0700"),
-		"NewStateValue": x.State, "NewStateReason": x.Reason, "StateChangeTime": operation.Time(x.Turned).Format("2006-01-02T15:04:05.000-0700"), "Region": s.cfg.Region, "AlarmArn": x.ARN(s.cfg.Region),
+		"AlarmName": x.Name, "AlarmDescription": d.AlarmDescription, "AWSAccountId": x.Account,
+		"AlarmConfigurationUpdatedTimestamp": time.UnixMilli(x.Defined).UTC().Format("2006-01-02T15:04:05.000-0700"),
+		"NewStateValue":                      x.State, "NewStateReason": x.Reason,
+		"StateChangeTime": time.UnixMilli(x.Turned).UTC().Format("2006-01-02T15:04:05.000-0700"),
+		"Region":          s.cfg.Region, "AlarmArn": x.ARN(s.cfg.Region),
 		"OldStateValue": x.Before, "OKActions": texts(d.OKActions), "AlarmActions": texts(d.AlarmActions), "InsufficientDataActions": texts(d.InsufficientDataActions), "Trigger": trigger,
 	})
 }

@@ -12,11 +12,11 @@ import (
 
 // named returns the name in an ARN of the caller's region: "web" in …:loadbalancer/net/web/0123456789abcdef. ok is false if the ARN is of another form.
 func named(arn, kind string, parts int) (name string, ok bool) {
-	fields := strings.SplitN(arn, ":", 6)
-	if len(fields) != 6 || fields[0] != "arn" || fields[2] != "elasticloadbalancing" {
+	a, _ := principal.ParseARN(arn)
+	if a.Service != "elasticloadbalancing" {
 		return "", false
 	}
-	path := strings.Split(fields[5], "/")
+	path := strings.Split(a.Resource, "/")
 	if path[0] != kind || len(path) != parts || slices.Contains(path, "") {
 		return "", false
 	}

@@ -3,7 +3,6 @@ package elb
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
@@ -50,9 +49,7 @@ type taggedBy struct {
 }
 
 func (b *taggedBy) find(arn string) (tagged, error) {
-	fields := strings.SplitN(arn, ":", 6)
-	kind, _, _ := strings.Cut(fields[len(fields)-1], "/")
-	switch kind {
+	switch a, _ := principal.ParseARN(arn); a.Type {
 	case "loadbalancer":
 		x, err := b.s.balancer(b.d, b.c, arn)
 		if err != nil {

@@ -83,8 +83,8 @@ func notFound(name string) error {
 
 // foreign reports whether text is an ARN of another account or region.
 func (s *Service) foreign(c *principal.Caller, text string) bool {
-	parts := strings.SplitN(strings.TrimSpace(text), ":", 6)
-	return fsm.ForeignParameter(account(c), text) || len(parts) == 6 && parts[0] == "arn" && parts[3] != s.cfg.Region
+	a, ok := principal.ParseARN(strings.TrimSpace(text))
+	return fsm.ForeignParameter(account(c), text) || ok && a.Region != s.cfg.Region
 }
 
 // wholeName returns the name in a request that is about a whole parameter. It refuses a selector: "/app/db:password"

@@ -4,15 +4,14 @@ import (
 	"slices"
 	"strings"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
 )
 
 // findBalancing finds the load balancer, the target group or the listener of an ARN.
 func findBalancing(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
-	region, path := "", []string{}
-	if fields := strings.SplitN(arn, ":", 6); len(fields) == 6 {
-		region, path = fields[3], strings.Split(fields[5], "/")
-	}
+	a, _ := principal.ParseARN(arn)
+	region, path := a.Region, strings.Split(a.Resource, "/")
 	if len(path) < 3 {
 		return record{}, false
 	}

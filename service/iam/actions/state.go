@@ -1,8 +1,10 @@
 package actions
 
 import (
+	"cmp"
 	"strings"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
 )
 
@@ -90,10 +92,7 @@ func roleByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
 
 // accountIn returns the account that an ARN names, because the role that is to be assumed may be another account's.
 func accountIn(arn string, owner fsm.AccountID) fsm.AccountID {
-	if parts := strings.SplitN(arn, ":", 6); len(parts) == 6 && parts[4] != "" {
-		return fsm.AccountID(parts[4])
-	}
-	return owner
+	return cmp.Or(fsm.AccountID(principal.AccountOf(arn)), owner)
 }
 
 func findProfile(v *fsm.View, owner fsm.AccountID, name string) (record, bool) {

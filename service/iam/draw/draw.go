@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+
+	"github.com/google/uuid"
 )
 
 // ID returns an id: the prefix and n random characters of base32.
@@ -31,10 +33,6 @@ func Secret(random io.Reader) (string, error) {
 
 // UUID returns a UUID of version 4 (RFC 9562).
 func UUID(random io.Reader) (string, error) {
-	var b [16]byte
-	if _, err := io.ReadFull(random, b[:]); err != nil {
-		return "", fmt.Errorf("draw a UUID: %w", err)
-	}
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil
+	id, err := uuid.NewRandomFromReader(random)
+	return id.String(), err
 }

@@ -7,6 +7,8 @@ import (
 	"io"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"hive/fsm"
 	"hive/internal/seal"
 )
@@ -21,11 +23,8 @@ var ErrCiphertext = errors.New("the ciphertext cannot be decrypted")
 
 // NewID draws the id of a customer key.
 func (s *Store) NewID() (fsm.CustomerKeyID, error) {
-	raw := make([]byte, 16)
-	if _, err := io.ReadFull(s.cfg.Rand, raw); err != nil {
-		return "", fmt.Errorf("generate a key ID: %w", err)
-	}
-	return fsm.CustomerKeyID(uuid(raw)), nil
+	id, err := uuid.NewRandomFromReader(s.cfg.Rand)
+	return fsm.CustomerKeyID(id.String()), err
 }
 
 // Renew adds a version to a customer key. New data is encrypted with it.

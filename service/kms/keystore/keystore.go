@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"hive/awsd/operation"
 	"hive/fsm"
 	"hive/internal/seal"
 )
@@ -27,13 +28,6 @@ var (
 	ErrDeleted = errors.New("the KMS key was deleted")
 )
 
-// Group is the control group.
-type Group interface {
-	Propose(ctx context.Context, cmd fsm.Command) error
-	ReadIndex(ctx context.Context) error
-	View(fn func(*fsm.View) error) error
-}
-
 // Sealer seals the keys of accounts, implemented by seal.Box with the cluster's seal key.
 type Sealer interface {
 	Seal(plain []byte, context string) ([]byte, error)
@@ -42,7 +36,7 @@ type Sealer interface {
 
 // Config holds the dependencies of a Store.
 type Config struct {
-	Group  Group
+	Group  operation.Group
 	Sealer Sealer
 	Clock  func() time.Time
 	Rand   io.Reader
@@ -88,15 +82,18 @@ func (s *Store) Create(ctx context.Context, account fsm.AccountID) error {
 // Rotation returns the command that gives an account a new key. That key seals the data keys that are made afterwards. The older keys
 // still open theirs.
 func (s *Store) Rotation(v *fsm.View, account fsm.AccountID) (fsm.Command, error) {
-	key := make([]byte, seal.KeySize+16)
+	key := make([]byte, seal.KeySize)
 	if _, err := io.ReadFull(s.cfg.Rand, key); err != nil {
 		return nil, fmt.Errorf("generate a key: %w", err)
 	}
-	key, id := key[:seal.KeySize], key[seal.KeySize:]
 	d := fsm.NewDraft(v)
 	ring, ok := fsm.KeyRings.Read(d, account)
 	if !ok {
-		ring.ID = uuid(id)
+		id, err := s.NewID()
+		if err != nil {
+			return nil, err
+		}
+		ring.ID = string(id)
 	}
 	number := uint32(1)
 	if n := len(ring.Versions); n > 0 {
@@ -109,12 +106,6 @@ func (s *Store) Rotation(v *fsm.View, account fsm.AccountID) (fsm.Command, error
 	ring.Versions = append(slices.Clone(ring.Versions), fsm.KeyVersion{Number: number, Created: s.cfg.Clock().UnixMilli(), Sealed: sealed})
 	fsm.KeyRings.Save(d, account, ring)
 	return d.Command(), nil
-}
-
-// uuid formats 16 random bytes as a version 4 UUID (RFC 9562).
-func uuid(b []byte) string {
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
 }
 
 // box returns the cipher of one of an account's keys.
