@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/deprecated"
+	metadata "github.com/parquet-go/parquet-go/format"
 )
 
 type parquetFile struct{ out *parquet.Writer }
@@ -32,10 +34,16 @@ type orderedGroup struct {
 // Fields implements parquet.Node.
 func (g orderedGroup) Fields() []parquet.Field { return g.fields }
 
+// bareInt64 is INT64 without the annotation that parquet-go adds, as the inventory's manifest declares it.
+type bareInt64 struct{ parquet.Type }
+
+func (bareInt64) LogicalType() *metadata.LogicalType       { return nil }
+func (bareInt64) ConvertedType() *deprecated.ConvertedType { return nil }
+
 func (c Column) parquetNode() parquet.Node {
 	node := parquet.Encoded([...]parquet.Node{
 		String: parquet.String(),
-		Int64:  parquet.Leaf(parquet.Int64Type),
+		Int64:  parquet.Leaf(bareInt64{parquet.Int64Type}),
 		Bool:   parquet.Leaf(parquet.BooleanType),
 		Time:   parquet.Timestamp(parquet.Millisecond),
 	}[c.Kind], &parquet.Plain)

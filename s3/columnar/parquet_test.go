@@ -17,7 +17,7 @@ func readParquet(t *testing.T, file []byte) (columns []Column, groups []int, row
 		t.Errorf("schema %q", name)
 	}
 	kinds := map[string]Kind{
-		"STRING": String, "INT(64,true)": Int64, "BOOLEAN": Bool, "TIMESTAMP(isAdjustedToUTC=true,unit=MILLIS)": Time,
+		"STRING": String, "INT64": Int64, "BOOLEAN": Bool, "TIMESTAMP(isAdjustedToUTC=true,unit=MILLIS)": Time,
 	}
 	for _, field := range f.Schema().Fields() {
 		kind, ok := kinds[field.Type().String()]
