@@ -3,11 +3,9 @@ package awspolicy
 
 import (
 	"bytes"
-	"compress/gzip"
 	_ "embed" // the policies
 	"encoding/json"
 	"fmt"
-	"io"
 	"sync"
 )
 
@@ -23,11 +21,11 @@ type Policy struct {
 	Text        string // JSON, indented as IAM returns it
 }
 
-// awsManaged has one managed policy per line, in order of name, compressed with gzip. Documents, versions and dates are from the AWS managed policy
+// awsManaged has one managed policy per line, in order of name. Documents, versions and dates are from the AWS managed policy
 // reference, as are the ids of older policies. Ids that the reference lacks are derived from the policies' ARNs. Policies of
 // service-linked roles may lack a description.
 //
-//go:embed awsmanaged.jsonl.gz
+//go:embed awsmanaged.jsonl
 var awsManaged []byte
 
 // ARNPrefix is the beginning of all ARNs of AWS's managed policies.
@@ -44,24 +42,12 @@ type awsPolicies struct {
 
 // loadedManaged parses the data at first use.
 var loadedManaged = sync.OnceValue(func() awsPolicies {
-	var p awsPolicies
-	data, err := unpack(awsManaged)
-	if err == nil {
-		p, err = readManaged(data)
-	}
+	p, err := readManaged(awsManaged)
 	if err != nil {
 		panic(err) // the data is part of the program, and tests parse it
 	}
 	return p
 })
-
-func unpack(packed []byte) ([]byte, error) {
-	r, err := gzip.NewReader(bytes.NewReader(packed))
-	if err != nil {
-		return nil, fmt.Errorf("AWS managed policies: %w", err)
-	}
-	return io.ReadAll(r)
-}
 
 func readManaged(data []byte) (awsPolicies, error) {
 	out := awsPolicies{byARN: map[string]Policy{}}
