@@ -3,23 +3,22 @@ package archive
 import (
 	"cmp"
 	"context"
-	"crypto/md5" //nolint:gosec // S3's protocol has it
-	"crypto/sha256"
-	"encoding/base64"
-	"encoding/hex"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
 // Bucket is a Store in a bucket of an S3 service.
@@ -38,202 +37,111 @@ const partSize = 64 << 20
 
 func (b *Bucket) String() string { return "s3://" + b.Bucket + "/" + b.Prefix }
 
-// Put sends large files in parts, for S3 takes no more than 5 GiB at once.
+// client returns an S3 client that is configured by b alone, never by the environment.
+func (b *Bucket) client() *s3.Client {
+	return s3.New(s3.Options{
+		BaseEndpoint: &b.Endpoint, UsePathStyle: true, Region: cmp.Or(b.Region, "us-east-1"),
+		Credentials:  credentials.StaticCredentialsProvider{Value: b.Keys},
+		HTTPClient:   smithyhttp.ClientDoFunc(b.HTTP.RoundTrip),
+		HTTPSignerV4: clockSigner(b.Clock),
+		Retryer: retry.NewStandard(func(o *retry.StandardOptions) {
+			o.MaxAttempts, o.Backoff = 5, retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) {
+				return 100 * time.Millisecond << attempt, nil
+			})
+			throttled := map[int]struct{}{http.StatusTooManyRequests: {}}
+			o.Retryables = append(o.Retryables, retry.RetryableHTTPStatusCode{Codes: throttled})
+		}),
+		// Not every S3-compatible service supports checksum trailers and Expect: 100-continue.
+		RequestChecksumCalculation:   aws.RequestChecksumCalculationWhenRequired,
+		ResponseChecksumValidation:   aws.ResponseChecksumValidationWhenRequired,
+		ContinueHeaderThresholdBytes: -1,
+	})
+}
+
+// clockSigner signs with the given clock, because the host's may be wrong.
+type clockSigner func() time.Time
+
+// SignHTTP implements s3.HTTPSignerV4.
+func (now clockSigner) SignHTTP(ctx context.Context, keys aws.Credentials, r *http.Request,
+	hash, service, region string, _ time.Time, opts ...func(*v4.SignerOptions)) error {
+	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
+	return signer.SignHTTP(ctx, keys, r, hash, service, region, now(), opts...)
+}
+
+// withMD5 adds Content-MD5, which buckets with Object Lock require.
+var withMD5 = s3.WithAPIOptions(smithyhttp.AddContentChecksumMiddleware)
+
+// Put uploads large files in parts, because S3 accepts at most 5 GiB in one request.
 func (b *Bucket) Put(ctx context.Context, name string, content io.ReaderAt, size int64) error {
-	each := cmp.Or(b.PartSize, partSize)
-	if size <= each {
-		return b.do(ctx, call{method: http.MethodPut, key: b.Prefix + name, body: io.NewSectionReader(content, 0, size)}, nil)
-	}
-	each = max(each, size/9000) // S3 takes 10,000 parts
-	var upload struct{ UploadId string }
-	if err := b.do(ctx, call{method: http.MethodPost, key: b.Prefix + name, query: url.Values{"uploads": {""}}}, &upload); err != nil {
+	client, key, body := b.client(), b.Prefix+name, io.NewSectionReader(content, 0, size)
+	if size <= cmp.Or(b.PartSize, partSize) {
+		_, err := client.PutObject(ctx, &s3.PutObjectInput{Bucket: &b.Bucket, Key: &key, Body: body}, withMD5)
 		return err
 	}
-	err := b.parts(ctx, name, content, size, each, upload.UploadId)
+	upload, err := client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &b.Bucket, Key: &key})
 	if err != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
-		defer cancel()
-		err = errors.Join(err, b.do(ctx, call{method: http.MethodDelete, key: b.Prefix + name, query: url.Values{"uploadId": {upload.UploadId}}}, nil))
+		return err
 	}
+	if err = b.putParts(ctx, key, upload.UploadId, body); err == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	_, abortErr := client.AbortMultipartUpload(ctx,
+		&s3.AbortMultipartUploadInput{Bucket: &b.Bucket, Key: &key, UploadId: upload.UploadId})
+	return errors.Join(err, abortErr)
+}
+
+func (b *Bucket) putParts(ctx context.Context, key string, upload *string, body *io.SectionReader) error {
+	client, each := b.client(), max(cmp.Or(b.PartSize, partSize), body.Size()/9000) // S3 accepts 10,000 parts
+	var done types.CompletedMultipartUpload
+	for at := int64(0); at < body.Size(); at += each {
+		number := int32(len(done.Parts) + 1)
+		part, err := client.UploadPart(ctx, &s3.UploadPartInput{
+			Bucket: &b.Bucket, Key: &key, UploadId: upload, PartNumber: &number,
+			Body: io.NewSectionReader(body, at, min(each, body.Size()-at)),
+		}, withMD5)
+		if err != nil {
+			return err
+		}
+		done.Parts = append(done.Parts, types.CompletedPart{PartNumber: &number, ETag: part.ETag})
+	}
+	_, err := client.CompleteMultipartUpload(ctx,
+		&s3.CompleteMultipartUploadInput{Bucket: &b.Bucket, Key: &key, UploadId: upload, MultipartUpload: &done})
 	return err
 }
 
-type sentPart struct {
-	PartNumber int
-	ETag       string
-}
-
-func (b *Bucket) parts(ctx context.Context, name string, content io.ReaderAt, size, each int64, upload string) error {
-	all := struct {
-		XMLName xml.Name   `xml:"CompleteMultipartUpload"`
-		Part    []sentPart `xml:"Part"`
-	}{}
-	for at := int64(0); at < size; at += each {
-		number, header := len(all.Part)+1, http.Header{}
-		query := url.Values{"uploadId": {upload}, "partNumber": {strconv.Itoa(number)}}
-		body := io.NewSectionReader(content, at, min(each, size-at))
-		if err := b.do(ctx, call{method: http.MethodPut, key: b.Prefix + name, query: query, body: body, answer: &header}, nil); err != nil {
-			return err
-		}
-		all.Part = append(all.Part, sentPart{number, header.Get("Etag")})
-	}
-	raw, err := xml.Marshal(all)
-	if err != nil {
-		return err
-	}
-	text := strings.NewReader(string(raw))
-	return b.do(ctx, call{method: http.MethodPost, key: b.Prefix + name, query: url.Values{"uploadId": {upload}}, body: io.NewSectionReader(text, 0, text.Size())}, nil)
-}
-
 func (b *Bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	return b.send(ctx, call{method: http.MethodGet, key: b.Prefix + name})
+	object, err := b.client().GetObject(ctx, &s3.GetObjectInput{Bucket: &b.Bucket, Key: new(b.Prefix + name)})
+	if err != nil {
+		return nil, b.notExist(name, err)
+	}
+	return object.Body, nil
 }
 
 func (b *Bucket) List(ctx context.Context, prefix string) (out []File, err error) {
-	query := url.Values{"list-type": {"2"}, "prefix": {b.Prefix + prefix}}
-	for {
-		var page struct {
-			Contents []struct {
-				Key  string
-				Size int64
-			}
-			NextContinuationToken string
-		}
-		if err := b.do(ctx, call{method: http.MethodGet, query: query}, &page); err != nil {
+	in := &s3.ListObjectsV2Input{Bucket: &b.Bucket, Prefix: new(b.Prefix + prefix)}
+	for pages := s3.NewListObjectsV2Paginator(b.client(), in); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
 			return nil, err
 		}
 		for _, f := range page.Contents {
-			out = append(out, File{strings.TrimPrefix(f.Key, b.Prefix), f.Size})
+			out = append(out, File{strings.TrimPrefix(aws.ToString(f.Key), b.Prefix), aws.ToInt64(f.Size)})
 		}
-		if page.NextContinuationToken == "" {
-			return out, nil
-		}
-		query.Set("continuation-token", page.NextContinuationToken)
 	}
+	return out, nil
 }
 
 func (b *Bucket) Delete(ctx context.Context, name string) error {
-	return b.do(ctx, call{method: http.MethodDelete, key: b.Prefix + name}, nil)
+	_, err := b.client().DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.Bucket, Key: new(b.Prefix + name)})
+	return b.notExist(name, err)
 }
 
-// call is a request about the bucket, or about an object if key is set.
-type call struct {
-	method, key string
-	query       url.Values
-	body        *io.SectionReader // nil for none
-	answer      *http.Header      // gets the answer's header
-}
-
-// Refusal is an answer of the S3 service with an error status.
-type Refusal struct {
-	Status        int
-	Code, Message string
-}
-
-func (e *Refusal) Error() string {
-	return fmt.Sprintf("S3 answers %d %s: %s", e.Status, e.Code, e.Message)
-}
-
-// Is makes a missing object fs.ErrNotExist.
-func (e *Refusal) Is(target error) bool { return target == fs.ErrNotExist && e.Code == "NoSuchKey" }
-
-func (e *Refusal) passing() bool {
-	return e.Status >= 500 && e.Status != http.StatusNotImplemented || e.Status == http.StatusTooManyRequests || e.Code == "RequestTimeout"
-}
-
-const maxAnswer = 8 << 20 // bytes of an XML document
-
-// do sends a request and decodes the XML of its answer into out, which may be nil.
-func (b *Bucket) do(ctx context.Context, c call, out any) error {
-	body, err := b.send(ctx, c)
-	if err != nil {
-		return err
+// notExist translates NoSuchKey to fs.ErrNotExist.
+func (b *Bucket) notExist(name string, err error) error {
+	if e, ok := errors.AsType[smithy.APIError](err); ok && e.ErrorCode() == "NoSuchKey" {
+		return fmt.Errorf("%s%s: %w", b, name, fs.ErrNotExist)
 	}
-	raw, err := io.ReadAll(io.LimitReader(body, maxAnswer))
-	if err := errors.Join(err, body.Close()); err != nil {
-		return err
-	}
-	if refusal := refusalOf(raw, http.StatusInternalServerError); refusal.Code != "" { // a multipart upload can fail after the status was sent
-		return refusal
-	}
-	if out == nil {
-		return nil
-	}
-	return xml.Unmarshal(raw, out)
-}
-
-func refusalOf(raw []byte, status int) *Refusal {
-	var found struct {
-		XMLName       xml.Name
-		Code, Message string
-	}
-	if xml.Unmarshal(raw, &found) != nil || found.XMLName.Local != "Error" {
-		return &Refusal{Status: status}
-	}
-	return &Refusal{status, found.Code, found.Message}
-}
-
-const attempts = 5
-
-// send repeats a request that may succeed later.
-func (b *Bucket) send(ctx context.Context, c call) (io.ReadCloser, error) {
-	for pause, n := 200*time.Millisecond, 1; ; pause, n = 2*pause, n+1 {
-		body, err := b.once(ctx, c)
-		refusal := (*Refusal)(nil)
-		if err == nil || n == attempts || ctx.Err() != nil || errors.As(err, &refusal) && !refusal.passing() {
-			return body, err
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return nil, err
-		}
-	}
-}
-
-func (b *Bucket) once(ctx context.Context, c call) (io.ReadCloser, error) {
-	req, err := b.request(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := b.HTTP.RoundTrip(req)
-	if err != nil {
-		return nil, fmt.Errorf("%s cannot be reached: %w", b.Endpoint, err)
-	}
-	if resp.StatusCode/100 == 2 {
-		if c.answer != nil {
-			*c.answer = resp.Header
-		}
-		return resp.Body, nil
-	}
-	raw, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	return nil, errors.Join(refusalOf(raw, resp.StatusCode), err, resp.Body.Close())
-}
-
-func (b *Bucket) request(ctx context.Context, c call) (*http.Request, error) {
-	path := "/" + b.Bucket
-	if c.key != "" {
-		path += "/" + c.key
-	}
-	u, err := url.Parse(b.Endpoint + (&url.URL{Path: path}).EscapedPath())
-	if err != nil {
-		return nil, err
-	}
-	u.RawQuery = strings.ReplaceAll(c.query.Encode(), "+", "%20")
-	sum, check, size := sha256.New(), md5.New(), int64(0) //nolint:gosec // see above
-	if c.body != nil {
-		size = c.body.Size()
-		if _, err := io.Copy(io.MultiWriter(sum, check), io.NewSectionReader(c.body, 0, size)); err != nil {
-			return nil, err
-		}
-	}
-	req := (&http.Request{Method: c.method, URL: u, Host: u.Host, Header: http.Header{}, ContentLength: size, Body: http.NoBody}).WithContext(ctx)
-	if size > 0 {
-		req.Body = io.NopCloser(io.NewSectionReader(c.body, 0, size))
-		req.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(check.Sum(nil))) // buckets with object lock demand it
-	}
-	hash := hex.EncodeToString(sum.Sum(nil))
-	req.Header.Set("X-Amz-Content-Sha256", hash)
-	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
-	return req, signer.SignHTTP(ctx, b.Keys, req, hash, "s3", cmp.Or(b.Region, "us-east-1"), b.Clock())
+	return err
 }
