@@ -2,6 +2,8 @@ package node_test
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -16,6 +18,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
 	"github.com/aws/aws-sdk-go-v2/service/cloudtrail/types"
@@ -125,16 +128,49 @@ type client struct{ *awscall.Client }
 
 func newClient(t *testing.T, cfg awscall.Config) client {
 	t.Helper()
-	c, err := awscall.New(cfg, time.Now)
+	c, err := awscall.New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return client{c}
 }
 
+// call sends a REST-JSON request: the SDK has no client for this service.
+func (c client) call(ctx context.Context, method, path, body string, out any) error {
+	cfg := c.For("parcels")
+	target := strings.TrimSuffix(*cfg.BaseEndpoint, "/") + path
+	req, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	if keys, err := cfg.Credentials.Retrieve(ctx); err == nil { // the admin socket needs none
+		hash := fmt.Sprintf("%x", sha256.Sum256([]byte(body)))
+		if err := v4.NewSigner().SignHTTP(ctx, keys, req, hash, "parcels", cfg.Region, time.Now()); err != nil {
+			return err
+		}
+	}
+	resp, err := cfg.HTTPClient.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode >= 300 {
+		var e struct {
+			Type    string `json:"__type"`
+			Message string
+		}
+		err := json.NewDecoder(resp.Body).Decode(&e)
+		return errors.Join(err, &awscall.Error{Code: e.Type, Message: e.Message})
+	}
+	if out == nil {
+		return nil
+	}
+	return json.NewDecoder(resp.Body).Decode(out)
+}
+
 func (c client) send(t *testing.T, to string) error {
 	body := fmt.Sprintf(`{"To":%q}`, to)
-	return c.JSON(t.Context(), awscall.Request{Service: "parcels", Method: http.MethodPost, Path: "/parcels", Body: []byte(body)}, nil)
+	return c.call(t.Context(), http.MethodPost, "/parcels", body, nil)
 }
 
 func (c client) list(t *testing.T, token string) (out ListParcelsOutput, err error) {
@@ -142,7 +178,7 @@ func (c client) list(t *testing.T, token string) (out ListParcelsOutput, err err
 	if token != "" {
 		path += "&nextToken=" + url.QueryEscape(token)
 	}
-	return out, c.JSON(t.Context(), awscall.Request{Service: "parcels", Method: http.MethodGet, Path: path}, &out)
+	return out, c.call(t.Context(), http.MethodGet, path, "", &out)
 }
 
 func wantRefusal(t *testing.T, err error, code, message string) {
@@ -181,7 +217,7 @@ func TestAServiceIsOneValue(t *testing.T) {
 	wantRefusal(t, err, "TornList", "The list has no such page.")
 
 	// It names the operations that it does not have.
-	err = root.JSON(ctx, awscall.Request{Service: "parcels", Method: http.MethodDelete, Path: "/parcels"}, nil)
+	err = root.call(ctx, http.MethodDelete, "/parcels", "", nil)
 	wantRefusal(t, err, "OneWayOnly", "ReturnParcel is not offered.")
 
 	// Policies decide about signed requests, and it refuses in its own words.

@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"syscall"
-	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ebs"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/awscall"
@@ -41,10 +42,19 @@ AWS_PROFILE), the command calls AWS_ENDPOINT_URL. Without them, or with --hive-d
 local daemon as the root user.
 `
 
-// imageClient calls the target. explain adds the daemon to an error if it does not answer.
+// imageClient calls EC2 and the EBS direct APIs of the target.
 type imageClient struct {
 	*awscall.Client
-	explain func(error) error
+	ec2 *ec2.Client
+	ebs *ebs.Client
+}
+
+func newImageClient(cfg awscall.Config) (imageClient, error) {
+	c, err := awscall.New(cfg)
+	if err != nil {
+		return imageClient{}, err
+	}
+	return imageClient{c, ec2.NewFromConfig(c.For("ec2")), ebs.NewFromConfig(c.For("ebs"))}, nil
 }
 
 func (t *imageTarget) client(c *cli.Context) (imageClient, error) {
@@ -68,8 +78,7 @@ func (t *imageTarget) client(c *cli.Context) (imageClient, error) {
 	if cfg.Region == "" {
 		return imageClient{}, usagef("no region configured: set AWS_REGION")
 	}
-	client, err := awscall.New(cfg, time.Now)
-	return imageClient{client, func(err error) error { return err }}, err
+	return newImageClient(cfg)
 }
 
 func (t *imageTarget) local() (imageClient, error) {
@@ -77,75 +86,67 @@ func (t *imageTarget) local() (imageClient, error) {
 	if err != nil {
 		return imageClient{}, err
 	}
-	client, err := awscall.New(awscall.Config{Socket: filepath.Join(d.dir, admin.Socket)}, time.Now)
-	return imageClient{client, func(err error) error {
+	client, err := newImageClient(awscall.Config{Socket: filepath.Join(d.dir, admin.Socket)})
+	if err != nil {
+		return client, err
+	}
+	client.Explain = func(err error) error {
 		if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ECONNREFUSED) {
 			err = admin.ErrNotRunning
 		}
 		return d.explain(err)
-	}}, err
-}
-
-const ec2Version = "2016-11-15"
-
-func (i imageClient) ec2(ctx context.Context, action string, params url.Values, out any) error {
-	return i.explain(i.Query(ctx, "ec2", ec2Version, action, params, out))
+	}
+	return client, nil
 }
 
 // listedImage is a row of `hive image list`.
 type listedImage struct {
-	ID       string `json:"image_id" xml:"imageId"`
-	Name     string `json:"name" xml:"name"`
-	State    string `json:"state" xml:"imageState"`
-	Arch     string `json:"architecture" xml:"architecture"`
-	BootMode string `json:"boot_mode" xml:"bootMode"`
-	Public   bool   `json:"public" xml:"isPublic"`
-	Owner    string `json:"owner" xml:"imageOwnerId"`
-	Created  string `json:"created" xml:"creationDate"`
-	Root     string `json:"-" xml:"rootDeviceName"`
-	Size     int    `json:"size_gib" xml:"-"`
-	Snapshot string `json:"snapshot_id" xml:"-"`
-	Devices  []struct {
-		Name     string `xml:"deviceName"`
-		Snapshot string `xml:"ebs>snapshotId"`
-		Size     int    `xml:"ebs>volumeSize"`
-	} `json:"-" xml:"blockDeviceMapping>item"`
+	ID       string `json:"image_id"`
+	Name     string `json:"name"`
+	State    string `json:"state"`
+	Arch     string `json:"architecture"`
+	BootMode string `json:"boot_mode"`
+	Public   bool   `json:"public"`
+	Owner    string `json:"owner"`
+	Created  string `json:"created"`
+	Size     int    `json:"size_gib"`
+	Snapshot string `json:"snapshot_id"`
+	devices  int
 }
 
-// images lists the images that match the filters in params.
-func (i imageClient) images(ctx context.Context, params url.Values) ([]listedImage, error) {
+// images lists the matching images by name.
+func (i imageClient) images(ctx context.Context, in ec2.DescribeImagesInput) ([]listedImage, error) {
 	all := []listedImage{}
-	for params = cloneParams(params); ; {
-		var page struct {
-			Images []listedImage `xml:"imagesSet>item"`
-			Next   string        `xml:"nextToken"`
-		}
-		if err := i.ec2(ctx, "DescribeImages", params, &page); err != nil {
+	in.MaxResults = aws.Int32(500)
+	for pages := ec2.NewDescribeImagesPaginator(i.ec2, &in); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
 			return nil, err
 		}
-		all = append(all, page.Images...)
-		if page.Next == "" {
-			break
-		}
-		params.Set("NextToken", page.Next)
-	}
-	for n := range all {
-		for _, d := range all[n].Devices {
-			if d.Name == all[n].Root {
-				all[n].Size, all[n].Snapshot = d.Size, d.Snapshot
+		for _, x := range page.Images {
+			listed := listedImage{
+				ID: aws.ToString(x.ImageId), Name: aws.ToString(x.Name), State: string(x.State),
+				Arch: string(x.Architecture), BootMode: string(x.BootMode), Public: aws.ToBool(x.Public),
+				Owner: aws.ToString(x.OwnerId), Created: aws.ToString(x.CreationDate), devices: len(x.BlockDeviceMappings),
 			}
+			for _, d := range x.BlockDeviceMappings {
+				if d.Ebs != nil && aws.ToString(d.DeviceName) == aws.ToString(x.RootDeviceName) {
+					listed.Size, listed.Snapshot = int(aws.ToInt32(d.Ebs.VolumeSize)), aws.ToString(d.Ebs.SnapshotId)
+				}
+			}
+			all = append(all, listed)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b listedImage) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
 }
 
-func cloneParams(params url.Values) url.Values {
-	out := url.Values{"MaxResults": {"500"}}
-	for name, values := range params {
-		out[name] = values
+// optional returns nil for an empty string, so that the SDK omits the parameter.
+func optional(s string) *string {
+	if s == "" {
+		return nil
 	}
-	return out
+	return &s
 }
 
 func imageListCommand() *cli.Command {
@@ -165,7 +166,7 @@ Examples:
 			if err != nil {
 				return err
 			}
-			list, err := client.images(c.Context, nil)
+			list, err := client.images(c.Context, ec2.DescribeImagesInput{})
 			if err != nil {
 				return err
 			}

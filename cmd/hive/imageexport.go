@@ -6,23 +6,24 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ebs"
+	"github.com/aws/aws-sdk-go-v2/service/ebs/types"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
-	"hive/internal/awscall"
 	"hive/vm/image"
 )
 
 const (
 	downloadsAtOnce = 8
-	blocksListed    = "5000" // blocks of one answer
+	blocksListed    = 5000 // blocks of one answer
 )
 
 // exportFormats are the formats of `hive image export`, by the ends of files' names.
@@ -90,7 +91,7 @@ func runImageExport(c *cli.Context, o exportOptions) error {
 	if err != nil {
 		return err
 	}
-	have, err := client.images(c.Context, url.Values{"ImageId.1": {id}})
+	have, err := client.images(c.Context, ec2.DescribeImagesInput{ImageIds: []string{id}})
 	if err != nil {
 		return err
 	}
@@ -98,7 +99,7 @@ func runImageExport(c *cli.Context, o exportOptions) error {
 		return fmt.Errorf("image %s has no exportable root disk", id)
 	}
 	out := outputOf(c)
-	if more := len(have[0].Devices) - 1; more > 0 {
+	if more := have[0].devices - 1; more > 0 {
 		out.say("only the root disk is exported; additional disks skipped: %d", more)
 	}
 	done := exportedImage{ID: id, Snapshot: have[0].Snapshot, File: file, Format: o.format, Size: have[0].Size}
@@ -134,12 +135,6 @@ func (i imageClient) export(ctx context.Context, out output, x *exportedImage, s
 	return image.FromRaw(ctx, raw, x.Format, x.File, func(done, total int64) { showPercent(bar, "converting "+filepath.Base(x.File), done, total) })
 }
 
-// writtenBlock is a block of a snapshot that was ever written.
-type writtenBlock struct {
-	Index int64  `json:"BlockIndex"`
-	Token string `json:"BlockToken"`
-}
-
 // download reads the blocks of a snapshot into a file of the disk's size. It returns the number of bytes received.
 func (i imageClient) download(ctx context.Context, out output, snapshot string, f *os.File) (int64, error) {
 	blocks, err := i.writtenBlocks(ctx, snapshot)
@@ -170,40 +165,37 @@ func (i imageClient) download(ctx context.Context, out output, snapshot string, 
 	return int64(len(blocks)) * blockSize, group.Wait()
 }
 
-func (i imageClient) writtenBlocks(ctx context.Context, snapshot string) (all []writtenBlock, err error) {
-	for query := (url.Values{"maxResults": {blocksListed}}); ; {
-		var page struct {
-			Blocks    []writtenBlock
-			BlockSize int64
-			NextToken string
-		}
-		err := i.explain(i.JSON(ctx, awscall.Request{Service: "ebs", Method: http.MethodGet, Path: "/snapshots/" + snapshot + "/blocks?" + query.Encode()}, &page))
+func (i imageClient) writtenBlocks(ctx context.Context, snapshot string) (all []types.Block, err error) {
+	in := &ebs.ListSnapshotBlocksInput{SnapshotId: &snapshot, MaxResults: aws.Int32(blocksListed)}
+	for pages := ebs.NewListSnapshotBlocksPaginator(i.ebs, in); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if page.BlockSize != blockSize {
-			return nil, fmt.Errorf("snapshot %s has a block size of %d bytes, expected %d", snapshot, page.BlockSize, blockSize)
+		if size := aws.ToInt32(page.BlockSize); size != blockSize {
+			return nil, fmt.Errorf("snapshot %s has a block size of %d bytes, expected %d", snapshot, size, blockSize)
 		}
 		all = append(all, page.Blocks...)
-		if page.NextToken == "" {
-			return all, nil
-		}
-		query.Set("pageToken", page.NextToken)
 	}
+	return all, nil
 }
 
-func (i imageClient) downloadBlock(ctx context.Context, snapshot string, b writtenBlock, f *os.File) error {
-	path := fmt.Sprintf("/snapshots/%s/blocks/%d?%s", snapshot, b.Index, url.Values{"blockToken": {b.Token}}.Encode())
-	data, err := i.Raw(ctx, awscall.Request{Service: "ebs", Method: http.MethodGet, Path: path})
+func (i imageClient) downloadBlock(ctx context.Context, snapshot string, b types.Block, f *os.File) error {
+	block, err := i.ebs.GetSnapshotBlock(ctx,
+		&ebs.GetSnapshotBlockInput{SnapshotId: &snapshot, BlockIndex: b.BlockIndex, BlockToken: b.BlockToken})
 	if err != nil {
-		return i.explain(err)
+		return err
+	}
+	data, err := io.ReadAll(block.BlockData)
+	if err := errors.Join(err, block.BlockData.Close()); err != nil {
+		return err
 	}
 	if len(data) != blockSize {
-		return fmt.Errorf("block %d of %s has %d bytes, expected %d", b.Index, snapshot, len(data), blockSize)
+		return fmt.Errorf("block %d of %s has %d bytes, expected %d", *b.BlockIndex, snapshot, len(data), blockSize)
 	}
 	if isZero(data) {
 		return nil
 	}
-	_, err = f.WriteAt(data, b.Index*blockSize)
+	_, err = f.WriteAt(data, int64(*b.BlockIndex)*blockSize)
 	return err
 }

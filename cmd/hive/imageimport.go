@@ -2,17 +2,16 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ebs"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/awscall"
@@ -122,15 +121,19 @@ func runImageImport(c *cli.Context, o importOptions) error {
 
 // nameIsFree rejects a name in use before the upload. Otherwise the registration would fail at the end.
 func (i imageClient) nameIsFree(ctx context.Context, name string) error {
-	have, err := i.images(ctx, url.Values{"Owner.1": {"self"}, "Filter.1.Name": {"name"}, "Filter.1.Value.1": {literal(name)}})
+	have, err := i.ownImages(ctx, name)
 	if err == nil && len(have) > 0 {
 		return fmt.Errorf("image %s is already named %q: choose another name, or deregister that image", have[0].ID, name)
 	}
 	return err
 }
 
-// literal escapes the wildcards in a filter's value.
-func literal(s string) string { return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`).Replace(s) }
+// ownImages lists the caller's images with exactly that name.
+func (i imageClient) ownImages(ctx context.Context, name string) ([]listedImage, error) {
+	literal := strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`).Replace(name)
+	filters := []types.Filter{{Name: new("name"), Values: []string{literal}}}
+	return i.images(ctx, ec2.DescribeImagesInput{Owners: []string{"self"}, Filters: filters})
+}
 
 func importDisks(ctx context.Context, client imageClient, out output, disks disks, o importOptions) (importedImage, error) {
 	boot, why, root := o.boot, "set by --boot-mode", disks.all[0]
@@ -181,62 +184,47 @@ func (i imageClient) uploadAll(ctx context.Context, out output, disks disks, don
 }
 
 func (i imageClient) startSnapshot(ctx context.Context, d *disk, name string) (string, error) {
-	var token [16]byte
-	if _, err := rand.Read(token[:]); err != nil {
-		return "", err
-	}
-	body, err := json.Marshal(map[string]any{
-		"VolumeSize": d.gib(), "Description": "Imported from " + d.name + " as " + name, "ClientToken": hex.EncodeToString(token[:]),
+	started, err := i.ebs.StartSnapshot(ctx, &ebs.StartSnapshotInput{
+		VolumeSize: new(d.gib()), Description: new("Imported from " + d.name + " as " + name),
 	})
 	if err != nil {
 		return "", err
 	}
-	var answer struct{ SnapshotId string }
-	err = i.explain(i.JSON(ctx, awscall.Request{
-		Service: "ebs", Method: http.MethodPost, Path: "/snapshots", Header: http.Header{"Content-Type": {"application/json"}}, Body: body,
-	}, &answer))
-	return answer.SnapshotId, err
+	return aws.ToString(started.SnapshotId), nil
 }
 
 func (i imageClient) register(ctx context.Context, x importedImage, o importOptions) (string, error) {
 	const root = "/dev/sda1"
-	params := url.Values{
-		"Name": {x.Name}, "Architecture": {x.Arch}, "BootMode": {x.BootMode}, "RootDeviceName": {root}, "VirtualizationType": {"hvm"},
-		"EnaSupport": {"true"},
+	in := &ec2.RegisterImageInput{
+		Name: &x.Name, Architecture: types.ArchitectureValues(x.Arch), BootMode: types.BootModeValues(x.BootMode),
+		RootDeviceName: new(root), VirtualizationType: new("hvm"), EnaSupport: new(true),
+		Description: optional(o.description), UefiData: optional(o.uefiData),
 	}
 	for n, snapshot := range x.snapshots() {
-		prefix, device := fmt.Sprintf("BlockDeviceMapping.%d.", n+1), root
+		device := root
 		if n > 0 {
 			device = "/dev/sd" + string(rune('e'+n)) // from /dev/sdf on, as ImportImage names them
 		}
-		params.Set(prefix+"DeviceName", device)
-		params.Set(prefix+"Ebs.SnapshotId", snapshot)
-		params.Set(prefix+"Ebs.VolumeType", "gp3")
-		params.Set(prefix+"Ebs.DeleteOnTermination", "true")
+		disk := &types.EbsBlockDevice{SnapshotId: &snapshot, VolumeType: types.VolumeTypeGp3, DeleteOnTermination: new(true)}
+		in.BlockDeviceMappings = append(in.BlockDeviceMappings, types.BlockDeviceMapping{DeviceName: &device, Ebs: disk})
 	}
 	if x.TPM {
-		params.Set("TpmSupport", "v2.0")
+		in.TpmSupport = types.TpmSupportValuesV20
 	}
-	if x.SecureBoot {
-		params.Set("UefiData", o.uefiData)
+	registered, err := i.ec2.RegisterImage(ctx, in)
+	if err == nil {
+		return aws.ToString(registered.ImageId), nil
 	}
-	if o.description != "" {
-		params.Set("Description", o.description)
-	}
-	var answer struct {
-		ID string `xml:"imageId"`
-	}
-	err := i.ec2(ctx, "RegisterImage", params, &answer)
 	var refused *awscall.Error
 	if errors.As(err, &refused) && refused.Code == "InvalidAMIName.Duplicate" {
 		// The answer of an earlier attempt may have been lost. Then the image with that name and this snapshot is
 		// ours.
-		have, look := i.images(ctx, url.Values{"Owner.1": {"self"}, "Filter.1.Name": {"name"}, "Filter.1.Value.1": {literal(x.Name)}})
+		have, look := i.ownImages(ctx, x.Name)
 		if look == nil && len(have) == 1 && have[0].Snapshot == x.Snapshot {
 			return have[0].ID, nil
 		}
 	}
-	return answer.ID, err
+	return "", err
 }
 
 // abandonWithin is the time limit for removing the snapshot after a failure or an interruption.
@@ -246,7 +234,7 @@ const abandonWithin = 20 * time.Second
 func (i imageClient) abandon(ctx context.Context, snapshot string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonWithin)
 	defer cancel()
-	if err := i.ec2(ctx, "DeleteSnapshot", url.Values{"SnapshotId": {snapshot}}, nil); err != nil {
+	if _, err := i.ec2.DeleteSnapshot(ctx, &ec2.DeleteSnapshotInput{SnapshotId: &snapshot}); err != nil {
 		return fmt.Errorf("incomplete snapshot %s was left behind and must be deleted manually: %w", snapshot, err)
 	}
 	return nil

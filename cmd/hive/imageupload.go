@@ -1,28 +1,26 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"io"
-	"net/http"
-	"strconv"
 	"sync"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/ebs"
+	"github.com/aws/aws-sdk-go-v2/service/ebs/types"
 	"golang.org/x/sync/errgroup"
 
-	"hive/internal/awscall"
 	"hive/vm/image"
 )
 
 const (
-	blockSize      = 512 << 10 // of the EBS direct APIs
-	uploadsAtOnce  = 8
-	headerChanged  = "X-Amz-Changedblockscount"
-	headerChecksum = "X-Amz-Checksum"
+	blockSize     = 512 << 10 // of the EBS direct APIs
+	uploadsAtOnce = 8
 )
 
 // completeWithin is the time limit for the node to move the uploaded data from its log into chunks.
@@ -85,10 +83,8 @@ func (i imageClient) upload(ctx context.Context, out output, d *disk, snapshot s
 	if err := group.Wait(); err != nil {
 		return 0, err
 	}
-	err = i.explain(i.JSON(ctx, awscall.Request{
-		Service: "ebs", Method: http.MethodPost, Path: "/snapshots/completion/" + snapshot, Within: completeWithin,
-		Header: http.Header{headerChanged: {strconv.FormatInt(sent, 10)}},
-	}, nil))
+	in := &ebs.CompleteSnapshotInput{SnapshotId: &snapshot, ChangedBlocksCount: new(int32(sent))}
+	_, err = i.ebs.CompleteSnapshot(ctx, in, func(o *ebs.Options) { o.HTTPClient = i.HTTP(completeWithin) })
 	return sent * blockSize, err
 }
 
@@ -116,13 +112,13 @@ func (i imageClient) uploadBlock(ctx context.Context, d *disk, snapshot string, 
 		return false, nil
 	}
 	sum := sha256.Sum256(block)
-	header := http.Header{
-		headerChecksum: {base64.StdEncoding.EncodeToString(sum[:])}, "X-Amz-Checksum-Algorithm": {"SHA256"},
-		"X-Amz-Data-Length": {strconv.Itoa(blockSize)}, "Content-Type": {"application/octet-stream"},
-	}
-	return true, i.explain(i.JSON(ctx, awscall.Request{
-		Service: "ebs", Method: http.MethodPut, Path: fmt.Sprintf("/snapshots/%s/blocks/%d", snapshot, index), Header: header, Body: block,
-	}, nil))
+	_, err = i.ebs.PutSnapshotBlock(ctx, &ebs.PutSnapshotBlockInput{
+		SnapshotId: &snapshot, BlockIndex: new(int32(index)),
+		BlockData: bytes.NewReader(block), DataLength: aws.Int32(blockSize),
+		Checksum:          new(base64.StdEncoding.EncodeToString(sum[:])),
+		ChecksumAlgorithm: types.ChecksumAlgorithmChecksumAlgorithmSha256,
+	})
+	return true, err
 }
 
 func isZero(b []byte) bool {

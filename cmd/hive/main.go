@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/aws/smithy-go"
 	"github.com/urfave/cli/v2"
 
 	"hive/node/cluster"
@@ -50,6 +51,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	err := app.RunContext(ctx, flagsFirst(app.Commands, args))
 	if err == nil {
 		return exitOK
+	}
+	if op, ok := err.(*smithy.OperationError); ok {
+		err = op.Err // the user ran a command, not an API operation
 	}
 	out := output{json: wantsJSON(args), out: stdout, err: stderr}
 	out.fail(err)

@@ -2,18 +2,21 @@ package main
 
 import (
 	"context"
-	"encoding/xml"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/iam"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/aws-sdk-go-v2/service/s3control"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	endpoints "github.com/aws/smithy-go/endpoints"
 	"github.com/urfave/cli/v2"
-
-	"hive/internal/awscall"
 )
 
 func s3Command() *cli.Command {
@@ -33,7 +36,9 @@ objects that failed. After Ctrl-C, the job continues in the background.`,
 
 // s3Client calls S3 and S3 Control with the caller's keys.
 type s3Client struct {
-	imageClient
+	s3      *s3.Client
+	control *s3control.Client
+	iam     *iam.Client
 	account string
 }
 
@@ -42,32 +47,27 @@ func newS3Client(c *cli.Context, t *imageTarget) (*s3Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	var who struct {
-		Account string `xml:"GetCallerIdentityResult>Account"`
+	who, err := sts.NewFromConfig(client.For("sts")).GetCallerIdentity(c.Context, nil)
+	if err != nil {
+		return nil, err
 	}
-	err = client.explain(client.Query(c.Context, "sts", "2011-06-15", "GetCallerIdentity", nil, &who))
-	return &s3Client{client, who.Account}, err
+	return &s3Client{
+		s3:      s3.NewFromConfig(client.For("s3"), func(o *s3.Options) { o.UsePathStyle = true }),
+		control: s3control.NewFromConfig(client.For("s3"), s3control.WithEndpointResolverV2(plainEndpoint{})),
+		iam:     iam.NewFromConfig(client.For("iam")),
+		account: aws.ToString(who.Account),
+	}, nil
 }
 
-// s3 calls an operation of S3. A nil body sends none.
-func (s *s3Client) s3(ctx context.Context, method, path string, body, out any) error {
-	return s.send(ctx, awscall.Request{Service: "s3", Method: method, Path: path}, body, out)
-}
+// plainEndpoint stops S3 Control's client from prefixing the host name with the account ID.
+type plainEndpoint struct{}
 
-// control calls an operation of S3 Control.
-func (s *s3Client) control(ctx context.Context, method, path string, body, out any) error {
-	return s.send(ctx, awscall.Request{Service: "s3", Method: method, Path: "/v20180820/" + path, Header: http.Header{"X-Amz-Account-Id": {s.account}}}, body, out)
-}
-
-func (s *s3Client) send(ctx context.Context, r awscall.Request, body, out any) error {
-	if body != nil {
-		text, err := xml.Marshal(body)
-		if err != nil {
-			return fmt.Errorf("%s %s: %w", r.Method, r.Path, err)
-		}
-		r.Body = text
+func (plainEndpoint) ResolveEndpoint(_ context.Context, p s3control.EndpointParameters) (endpoints.Endpoint, error) {
+	u, err := url.Parse(aws.ToString(p.Endpoint))
+	if err != nil {
+		return endpoints.Endpoint{}, err
 	}
-	return s.explain(s.XML(ctx, r, out))
+	return endpoints.Endpoint{URI: *u}, nil
 }
 
 // s3Selection has the flags that select objects.
@@ -123,10 +123,10 @@ type s3Deletion struct {
 }
 
 type s3Failure struct {
-	Key     string `json:"key" xml:"Key"`
-	Version string `json:"version,omitempty" xml:"VersionId"`
-	Code    string `json:"code" xml:"Code"`
-	Message string `json:"message" xml:"Message"`
+	Key     string `json:"key"`
+	Version string `json:"version,omitempty"`
+	Code    string `json:"code"`
+	Message string `json:"message"`
 }
 
 func s3DeleteCommand() *cli.Command {
@@ -183,90 +183,96 @@ Examples:
 	}
 }
 
-// listedObject is an object, a version or a delete marker of a listing.
+// listedObject is an object, a version or a delete marker. Its key is URL-encoded.
 type listedObject struct {
-	Key      string    `xml:"Key"`
-	Version  string    `xml:"VersionId,omitempty"`
-	Modified time.Time `xml:"LastModified"`
+	key, version *string
+	modified     *time.Time
 }
 
-type listedPage struct {
-	Contents    []listedObject
-	Version     []listedObject
-	Marker      []listedObject `xml:"DeleteMarker"`
-	Next        string         `xml:"NextContinuationToken"`
-	NextKey     string         `xml:"NextKeyMarker"`
-	NextVersion string         `xml:"NextVersionIdMarker"`
-	IsTruncated bool
+// listObjects calls visit for each page of current objects.
+func (s *s3Client) listObjects(ctx context.Context, bucket, prefix string, visit func([]listedObject) error) error {
+	in := &s3.ListObjectsV2Input{Bucket: &bucket, Prefix: &prefix, EncodingType: types.EncodingTypeUrl}
+	for pages := s3.NewListObjectsV2Paginator(s.s3, in); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return err
+		}
+		var all []listedObject
+		for _, o := range page.Contents {
+			all = append(all, listedObject{o.Key, nil, o.LastModified})
+		}
+		if err := visit(all); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-type deletedObject struct {
-	Key     string
-	Version string `xml:"VersionId,omitempty"`
+// listVersions calls visit for each page of versions. The SDK's paginator would not decode the key marker.
+func (s *s3Client) listVersions(ctx context.Context, bucket, prefix string, visit func([]listedObject) error) error {
+	in := &s3.ListObjectVersionsInput{Bucket: &bucket, Prefix: &prefix, EncodingType: types.EncodingTypeUrl}
+	for {
+		page, err := s.s3.ListObjectVersions(ctx, in)
+		if err != nil {
+			return err
+		}
+		var all []listedObject
+		for _, o := range page.Versions {
+			all = append(all, listedObject{o.Key, o.VersionId, o.LastModified})
+		}
+		for _, o := range page.DeleteMarkers {
+			all = append(all, listedObject{o.Key, o.VersionId, o.LastModified})
+		}
+		if err := visit(all); err != nil || !aws.ToBool(page.IsTruncated) {
+			return err
+		}
+		key, err := url.QueryUnescape(aws.ToString(page.NextKeyMarker))
+		if err != nil {
+			return fmt.Errorf("invalid marker %q in the listing: %w", *page.NextKeyMarker, err)
+		}
+		in.KeyMarker, in.VersionIdMarker = &key, page.NextVersionIdMarker
+	}
 }
 
 // delete lists the objects page by page and deletes those of each page.
-func (s *s3Client) delete(ctx context.Context, out output, d *s3Deletion, sel *s3Selection, before *time.Time, versions bool) error {
-	shown := out.progress(0)
+func (s *s3Client) delete(ctx context.Context, out output, d *s3Deletion, sel *s3Selection, before *time.Time,
+	versions bool) error {
+	shown, list := out.progress(0), s.listObjects
 	defer shown.close()
-	bucket, query := "/"+url.PathEscape(d.Bucket), url.Values{"prefix": {sel.prefix}, "encoding-type": {"url"}}
 	if versions {
-		query.Set("versions", "")
-	} else {
-		query.Set("list-type", "2")
+		list = s.listVersions
 	}
-	for {
-		var page listedPage
-		if err := s.s3(ctx, http.MethodGet, bucket+"?"+query.Encode(), nil, &page); err != nil {
-			return err
-		}
-		var keys []deletedObject
-		for _, o := range append(append(page.Contents, page.Version...), page.Marker...) {
-			if before != nil && !o.Modified.Before(*before) {
+	return list(ctx, d.Bucket, sel.prefix, func(page []listedObject) error {
+		var keys []types.ObjectIdentifier
+		for _, o := range page {
+			if before != nil && !aws.ToTime(o.modified).Before(*before) {
 				continue
 			}
-			key, err := url.QueryUnescape(o.Key)
+			key, err := url.QueryUnescape(aws.ToString(o.key))
 			if err != nil {
-				return fmt.Errorf("invalid key %q in the listing: %w", o.Key, err)
+				return fmt.Errorf("invalid key %q in the listing: %w", *o.key, err)
 			}
-			keys = append(keys, deletedObject{key, o.Version})
+			keys = append(keys, types.ObjectIdentifier{Key: &key, VersionId: o.version})
 		}
 		d.Objects += int64(len(keys))
-		if !sel.dry && len(keys) > 0 {
-			if err := s.deletePage(ctx, bucket, keys, d); err != nil {
-				return err
-			}
-		}
 		shown.show(int(d.Objects), "%d objects", d.Objects)
-		if !page.IsTruncated {
+		if sel.dry || len(keys) == 0 {
 			return nil
 		}
-		if versions {
-			key, err := url.QueryUnescape(page.NextKey)
-			if err != nil {
-				return fmt.Errorf("invalid marker %q in the listing: %w", page.NextKey, err)
-			}
-			query.Set("key-marker", key)
-			query.Set("version-id-marker", page.NextVersion)
-		} else {
-			query.Set("continuation-token", page.Next)
-		}
-	}
+		return s.deletePage(ctx, keys, d)
+	})
 }
 
-func (s *s3Client) deletePage(ctx context.Context, bucket string, keys []deletedObject, d *s3Deletion) error {
-	request := struct {
-		XMLName xml.Name        `xml:"Delete"`
-		Objects []deletedObject `xml:"Object"`
-		Quiet   bool
-	}{Objects: keys, Quiet: true}
-	var answer struct {
-		Errors []s3Failure `xml:"Error"`
-	}
-	if err := s.s3(ctx, http.MethodPost, bucket+"?delete=", request, &answer); err != nil {
+func (s *s3Client) deletePage(ctx context.Context, keys []types.ObjectIdentifier, d *s3Deletion) error {
+	result, err := s.s3.DeleteObjects(ctx,
+		&s3.DeleteObjectsInput{Bucket: &d.Bucket, Delete: &types.Delete{Objects: keys, Quiet: new(true)}})
+	if err != nil {
 		return err
 	}
-	d.Deleted += int64(len(keys) - len(answer.Errors))
-	d.Failed = append(d.Failed, answer.Errors...)
+	d.Deleted += int64(len(keys) - len(result.Errors))
+	for _, e := range result.Errors {
+		d.Failed = append(d.Failed,
+			s3Failure{aws.ToString(e.Key), aws.ToString(e.VersionId), aws.ToString(e.Code), aws.ToString(e.Message)})
+	}
 	return nil
 }

@@ -4,37 +4,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3control/types"
 	"github.com/urfave/cli/v2"
 )
-
-// s3Tag is a tag of objects.
-type s3Tag struct{ Key, Value string }
-
-// s3Operation is what a job does with each object. One member is set.
-type s3Operation struct {
-	Copy *struct {
-		TargetResource  string
-		StorageClass    string `xml:",omitempty"`
-		TargetKeyPrefix string `xml:",omitempty"`
-	} `xml:"S3PutObjectCopy"`
-	Tag *struct {
-		Tags []s3Tag `xml:"TagSet>member"`
-	} `xml:"S3PutObjectTagging"`
-	Untag  *struct{} `xml:"S3DeleteObjectTagging"`
-	Retain *struct {
-		Bypass bool   `xml:"BypassGovernanceRetention"`
-		Until  string `xml:"Retention>RetainUntilDate,omitempty"`
-		Mode   string `xml:"Retention>Mode,omitempty"`
-	} `xml:"S3PutObjectRetention"`
-	Hold *struct {
-		Status string `xml:"LegalHold>Status"`
-	} `xml:"S3PutObjectLegalHold"`
-	Replicate *struct{} `xml:"S3ReplicateObject"`
-	Restore   *struct {
-		Days int    `xml:"ExpirationInDays"`
-		Tier string `xml:"GlacierJobTier"`
-	} `xml:"S3InitiateRestoreObject"`
-}
 
 // s3JobFlags has the flags of commands that create a job.
 type s3JobFlags struct {
@@ -72,13 +44,12 @@ Examples:
   hive s3 batch copy photos photos-cold --older-than 365d --storage-class GLACIER_IR`,
 		Flags: f.flags(&cli.StringFlag{Name: "storage-class", Usage: "storage `CLASS` of the copies", Destination: &class}),
 		Action: func(c *cli.Context) error {
-			return runS3Job(c, &f, 2, func(op *s3Operation) error {
+			return runS3Job(c, &f, 2, func(op *types.JobOperation) error {
 				bucket, prefix, _ := strings.Cut(c.Args().Get(1), "/")
-				op.Copy = &struct {
-					TargetResource  string
-					StorageClass    string `xml:",omitempty"`
-					TargetKeyPrefix string `xml:",omitempty"`
-				}{"arn:aws:s3:::" + bucket, class, prefix}
+				op.S3PutObjectCopy = &types.S3CopyObjectOperation{
+					TargetResource: new("arn:aws:s3:::" + bucket), TargetKeyPrefix: optional(prefix),
+					StorageClass: types.S3StorageClass(class),
+				}
 				return nil
 			})
 		},
@@ -93,17 +64,16 @@ func s3TagCommand() *cli.Command {
   hive s3 batch tag photos project=x --prefix 2025/`,
 		Flags: f.flags(),
 		Action: func(c *cli.Context) error {
-			return runS3Job(c, &f, -2, func(op *s3Operation) error {
-				op.Tag = &struct {
-					Tags []s3Tag `xml:"TagSet>member"`
-				}{}
+			return runS3Job(c, &f, -2, func(op *types.JobOperation) error {
+				var tags []types.S3Tag
 				for _, text := range c.Args().Tail() {
 					key, value, ok := strings.Cut(text, "=")
 					if !ok || key == "" {
 						return usagef("invalid tag %q: expected KEY=VALUE", text)
 					}
-					op.Tag.Tags = append(op.Tag.Tags, s3Tag{key, value})
+					tags = append(tags, types.S3Tag{Key: &key, Value: &value})
 				}
+				op.S3PutObjectTagging = &types.S3SetObjectTaggingOperation{TagSet: tags}
 				return nil
 			})
 		},
@@ -118,7 +88,10 @@ func s3UntagCommand() *cli.Command {
   hive s3 batch untag photos --prefix 2025/`,
 		Flags: f.flags(),
 		Action: func(c *cli.Context) error {
-			return runS3Job(c, &f, 1, func(op *s3Operation) error { op.Untag = &struct{}{}; return nil })
+			return runS3Job(c, &f, 1, func(op *types.JobOperation) error {
+				op.S3DeleteObjectTagging = &types.S3DeleteObjectTaggingOperation{}
+				return nil
+			})
 		},
 	}
 }
@@ -144,12 +117,11 @@ Examples:
 				Destination: &bypass},
 		),
 		Action: func(c *cli.Context) error {
-			return runS3Job(c, &f, 2, func(op *s3Operation) error {
-				op.Retain = &struct {
-					Bypass bool   `xml:"BypassGovernanceRetention"`
-					Until  string `xml:"Retention>RetainUntilDate,omitempty"`
-					Mode   string `xml:"Retention>Mode,omitempty"`
-				}{Bypass: bypass}
+			return runS3Job(c, &f, 2, func(op *types.JobOperation) error {
+				retention := &types.S3Retention{}
+				op.S3PutObjectRetention = &types.S3SetObjectRetentionOperation{
+					BypassGovernanceRetention: &bypass, Retention: retention,
+				}
 				if c.Args().Get(1) == "none" {
 					return nil
 				}
@@ -157,7 +129,8 @@ Examples:
 				if mode != "governance" && mode != "compliance" {
 					return usagef("invalid --mode %q: expected governance or compliance", mode)
 				}
-				op.Retain.Until, op.Retain.Mode = time.Now().Add(age).UTC().Format(time.RFC3339), strings.ToUpper(mode)
+				retention.RetainUntilDate = new(time.Now().Add(age).Truncate(time.Second))
+				retention.Mode = types.S3ObjectLockRetentionMode(strings.ToUpper(mode))
 				return err
 			})
 		},
@@ -172,14 +145,13 @@ func s3HoldCommand() *cli.Command {
   hive s3 batch hold mail on --prefix case-12/`,
 		Flags: f.flags(),
 		Action: func(c *cli.Context) error {
-			return runS3Job(c, &f, 2, func(op *s3Operation) error {
+			return runS3Job(c, &f, 2, func(op *types.JobOperation) error {
 				status := strings.ToUpper(c.Args().Get(1))
 				if status != "ON" && status != "OFF" {
 					return usagef("invalid value %q: expected on or off", c.Args().Get(1))
 				}
-				op.Hold = &struct {
-					Status string `xml:"LegalHold>Status"`
-				}{status}
+				hold := &types.S3ObjectLockLegalHold{Status: types.S3ObjectLockLegalHoldStatus(status)}
+				op.S3PutObjectLegalHold = &types.S3SetObjectLegalHoldOperation{LegalHold: hold}
 				return nil
 			})
 		},
@@ -198,7 +170,10 @@ Examples:
   hive s3 batch replicate photos --prefix 2025/`,
 		Flags: f.flags(),
 		Action: func(c *cli.Context) error {
-			return runS3Job(c, &f, 1, func(op *s3Operation) error { op.Replicate = &struct{}{}; return nil })
+			return runS3Job(c, &f, 1, func(op *types.JobOperation) error {
+				op.S3ReplicateObject = &types.S3ReplicateObjectOperation{}
+				return nil
+			})
 		},
 	}
 }
@@ -214,15 +189,14 @@ Examples:
   hive s3 batch restore photos-cold 7d --prefix 2025/`,
 		Flags: f.flags(),
 		Action: func(c *cli.Context) error {
-			return runS3Job(c, &f, 2, func(op *s3Operation) error {
+			return runS3Job(c, &f, 2, func(op *types.JobOperation) error {
 				age, err := parseAge(c.Args().Get(1))
 				if err == nil && (age <= 0 || age%(24*time.Hour) != 0) {
 					err = usagef("invalid value %q: expected whole days, such as 7d", c.Args().Get(1))
 				}
-				op.Restore = &struct {
-					Days int    `xml:"ExpirationInDays"`
-					Tier string `xml:"GlacierJobTier"`
-				}{int(age / (24 * time.Hour)), "STANDARD"}
+				op.S3InitiateRestoreObject = &types.S3InitiateRestoreObjectOperation{
+					ExpirationInDays: new(int32(age / (24 * time.Hour))), GlacierJobTier: types.S3GlacierJobTierStandard,
+				}
 				return err
 			})
 		},

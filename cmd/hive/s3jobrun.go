@@ -1,61 +1,51 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/csv"
 	"encoding/json"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
+	"math"
 	"net/url"
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/iam"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3control"
+	"github.com/aws/aws-sdk-go-v2/service/s3control/types"
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/awscall"
 )
 
-// s3JobOrder is the document of CreateJob.
-type s3JobOrder struct {
-	XMLName   xml.Name `xml:"http://awss3control.amazonaws.com/doc/2018-08-20/ CreateJobRequest"`
-	Confirm   bool     `xml:"ConfirmationRequired"`
-	Operation s3Operation
-	Report    struct {
-		Bucket, Format string
-		Enabled        bool
-		Prefix         string
-		ReportScope    string
-	}
-	Token       string `xml:"ClientRequestToken"`
-	Description string
-	Priority    int
-	RoleArn     string
-	Source      string     `xml:"ManifestGenerator>S3JobManifestGenerator>SourceBucket"`
-	Output      bool       `xml:"ManifestGenerator>S3JobManifestGenerator>EnableManifestOutput"`
-	Before      *time.Time `xml:"ManifestGenerator>S3JobManifestGenerator>Filter>CreatedBefore,omitempty"`
-	Prefixes    []string   `xml:"ManifestGenerator>S3JobManifestGenerator>Filter>KeyNameConstraint>MatchAnyPrefix>member,omitempty"`
-}
-
 // s3Job is a job as the commands show it.
 type s3Job struct {
-	ID        string      `json:"job_id" xml:"JobId"`
-	Status    string      `json:"status" xml:"Status"`
-	Operation string      `json:"operation,omitempty" xml:"-"`
-	Priority  int         `json:"priority" xml:"Priority"`
-	Total     int64       `json:"objects" xml:"ProgressSummary>TotalNumberOfTasks"`
-	Succeeded int64       `json:"succeeded" xml:"ProgressSummary>NumberOfTasksSucceeded"`
-	Failed    int64       `json:"failed" xml:"ProgressSummary>NumberOfTasksFailed"`
-	Created   string      `json:"created" xml:"CreationTime"`
-	Why       string      `json:"reason,omitempty" xml:"FailureReasons>member>FailureReason"`
-	Failures  []s3Failure `json:"failures,omitempty" xml:"-"`
-	Report    *struct {
-		Bucket, Prefix string
-		Enabled        bool
-	} `json:"-" xml:"Report"`
+	ID        string      `json:"job_id"`
+	Status    string      `json:"status"`
+	Operation string      `json:"operation,omitempty"`
+	Priority  int         `json:"priority"`
+	Total     int64       `json:"objects"`
+	Succeeded int64       `json:"succeeded"`
+	Failed    int64       `json:"failed"`
+	Created   string      `json:"created"`
+	Why       string      `json:"reason,omitempty"`
+	Failures  []s3Failure `json:"failures,omitempty"`
+	report    *types.JobReport
+}
+
+func newS3Job(j types.JobListDescriptor) *s3Job {
+	tasks := cmp.Or(j.ProgressSummary, &types.JobProgressSummary{})
+	return &s3Job{
+		ID: aws.ToString(j.JobId), Status: string(j.Status), Operation: string(j.Operation), Priority: int(j.Priority),
+		Total: aws.ToInt64(tasks.TotalNumberOfTasks), Succeeded: aws.ToInt64(tasks.NumberOfTasksSucceeded),
+		Failed:  aws.ToInt64(tasks.NumberOfTasksFailed),
+		Created: aws.ToTime(j.CreationTime).UTC().Format("2006-01-02T15:04:05.000Z"),
+	}
 }
 
 func (j *s3Job) over() bool {
@@ -66,7 +56,7 @@ func (j *s3Job) over() bool {
 const lookAtJob = time.Second
 
 // runS3Job creates a job and waits for it. arguments is the number of arguments, or less than 0 if there can be more.
-func runS3Job(c *cli.Context, f *s3JobFlags, n int, set func(*s3Operation) error) error {
+func runS3Job(c *cli.Context, f *s3JobFlags, n int, set func(*types.JobOperation) error) error {
 	least, most := n, n
 	if n < 0 {
 		least, most = -n, 11 // an object has at most ten tags
@@ -74,64 +64,89 @@ func runS3Job(c *cli.Context, f *s3JobFlags, n int, set func(*s3Operation) error
 	if err := arguments(c, least, most); err != nil {
 		return err
 	}
-	bucket := c.Args().First()
-	o := &s3JobOrder{Confirm: f.dry, Priority: f.priority, Source: "arn:aws:s3:::" + bucket, Token: rand.Text(), Description: "hive s3 batch " + c.Command.Name}
-	if err := set(&o.Operation); err != nil {
+	if f.priority < 0 || f.priority > math.MaxInt32 {
+		return usagef("invalid --priority %d: expected 0 to %d", f.priority, math.MaxInt32)
+	}
+	bucket, op := c.Args().First(), &types.JobOperation{}
+	if err := set(op); err != nil {
 		return err
 	}
-	var err error
-	if o.Before, err = f.before(time.Now()); err != nil {
+	before, err := f.before(time.Now())
+	if err != nil {
 		return err
 	}
+	filter := &types.JobManifestGeneratorFilter{CreatedBefore: before}
 	if f.prefix != "" {
-		o.Prefixes = []string{f.prefix}
+		filter.KeyNameConstraint = &types.KeyNameConstraint{MatchAnyPrefix: []string{f.prefix}}
 	}
 	to, prefix, _ := strings.Cut(f.report, "/")
 	if to == "" {
 		to, prefix = bucket, batchReports
 	}
-	o.Report.Bucket, o.Report.Prefix, o.Report.Enabled, o.Report.Format, o.Report.ReportScope = "arn:aws:s3:::"+to, prefix, !f.dry, "Report_CSV_20180820", "FailedTasksOnly"
 	client, err := newS3Client(c, &f.imageTarget)
 	if err != nil {
 		return err
 	}
-	if o.RoleArn = f.role; o.RoleArn == "" {
-		if o.RoleArn, err = client.role(c.Context, outputOf(c)); err != nil {
+	if f.role == "" {
+		if f.role, err = client.role(c.Context, outputOf(c)); err != nil {
 			return err
 		}
 	}
-	var made s3Job
-	if err := client.control(c.Context, http.MethodPost, "jobs", o, &made); err != nil {
+	job, err := client.control.CreateJob(c.Context, &s3control.CreateJobInput{
+		AccountId: &client.account, RoleArn: &f.role, Operation: op, ConfirmationRequired: &f.dry,
+		Priority: new(int32(f.priority)), Description: new("hive s3 batch " + c.Command.Name),
+		ManifestGenerator: &types.JobManifestGeneratorMemberS3JobManifestGenerator{
+			Value: types.S3JobManifestGenerator{SourceBucket: new("arn:aws:s3:::" + bucket), Filter: filter},
+		},
+		Report: &types.JobReport{
+			Enabled: !f.dry, Bucket: new("arn:aws:s3:::" + to), Prefix: optional(prefix),
+			Format: types.JobReportFormatReportCsv20180820, ReportScope: types.JobReportScopeFailedTasksOnly,
+		},
+	})
+	if err != nil {
 		return err
 	}
 	if f.dry {
-		return client.count(c, made.ID)
+		return client.count(c, aws.ToString(job.JobId))
 	}
-	return client.wait(c, made.ID)
+	return client.wait(c, aws.ToString(job.JobId))
 }
 
 // role returns the role for jobs, which it creates if the account has none.
 func (s *s3Client) role(ctx context.Context, out output) (string, error) {
-	const version = "2010-05-08"
 	arn := "arn:aws:iam::" + s.account + ":role/" + batchRole
-	err := s.explain(s.Query(ctx, "iam", version, "GetRole", url.Values{"RoleName": {batchRole}}, nil))
+	_, err := s.iam.GetRole(ctx, &iam.GetRoleInput{RoleName: new(batchRole)})
 	if refused := (*awscall.Error)(nil); !errors.As(err, &refused) || refused.Code != "NoSuchEntity" {
 		return arn, err
 	}
 	trust := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Service":"batchoperations.s3.amazonaws.com"},"Action":"sts:AssumeRole"}]}`
-	err = s.explain(s.Query(ctx, "iam", version, "CreateRole", url.Values{"RoleName": {batchRole}, "AssumeRolePolicyDocument": {trust}, "Description": {"Jobs of hive s3 batch"}}, nil))
+	_, err = s.iam.CreateRole(ctx, &iam.CreateRoleInput{
+		RoleName: new(batchRole), AssumeRolePolicyDocument: &trust, Description: new("Jobs of hive s3 batch"),
+	})
 	if err != nil {
 		return "", err
 	}
 	policy := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:*","kms:Decrypt","kms:GenerateDataKey"],"Resource":"*"}]}`
 	out.say("created the role %s for batch jobs, with access to all buckets of the account", arn)
-	return arn, s.explain(s.Query(ctx, "iam", version, "PutRolePolicy", url.Values{"RoleName": {batchRole}, "PolicyName": {"s3"}, "PolicyDocument": {policy}}, nil))
+	_, err = s.iam.PutRolePolicy(ctx,
+		&iam.PutRolePolicyInput{RoleName: new(batchRole), PolicyName: new("s3"), PolicyDocument: &policy})
+	return arn, err
 }
 
 func (s *s3Client) job(ctx context.Context, id string) (*s3Job, error) {
-	var answer struct{ Job s3Job }
-	err := s.control(ctx, http.MethodGet, "jobs/"+url.PathEscape(id), nil, &answer)
-	return &answer.Job, err
+	out, err := s.control.DescribeJob(ctx, &s3control.DescribeJobInput{AccountId: &s.account, JobId: &id})
+	if err != nil {
+		return nil, err
+	}
+	d := cmp.Or(out.Job, &types.JobDescriptor{})
+	j := newS3Job(types.JobListDescriptor{
+		JobId: &id, Status: d.Status, Priority: d.Priority, CreationTime: d.CreationTime, ProgressSummary: d.ProgressSummary,
+	})
+	j.report = d.Report
+	for _, failure := range d.FailureReasons {
+		j.Why = aws.ToString(failure.FailureReason)
+	}
+	return j, nil
 }
 
 // until asks for a job until it is as wanted.
@@ -168,7 +183,10 @@ func (s *s3Client) count(c *cli.Context, id string) error {
 }
 
 func (s *s3Client) cancel(ctx context.Context, id string) error {
-	return s.control(ctx, http.MethodPost, "jobs/"+url.PathEscape(id)+"/status?requestedJobStatus=Cancelled", nil, nil)
+	_, err := s.control.UpdateJobStatus(ctx, &s3control.UpdateJobStatusInput{
+		AccountId: &s.account, JobId: &id, RequestedJobStatus: types.RequestedJobStatusCancelled,
+	})
+	return err
 }
 
 // wait waits for the end of a job and prints it with its failures.
@@ -177,7 +195,7 @@ func (s *s3Client) wait(c *cli.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if j.Failed > 0 && j.Report != nil && j.Report.Enabled {
+	if j.Failed > 0 && j.report != nil && j.report.Enabled {
 		if err := s.failures(c.Context, j); err != nil {
 			outputOf(c).say("cannot read the failure report: %v", err)
 		}
@@ -204,12 +222,12 @@ const shownFailures = 1000
 
 // failures reads the report of a job.
 func (s *s3Client) failures(ctx context.Context, j *s3Job) error {
-	bucket := "/" + strings.TrimPrefix(j.Report.Bucket, "arn:aws:s3:::") + "/"
+	bucket := strings.TrimPrefix(aws.ToString(j.report.Bucket), "arn:aws:s3:::")
 	folder := "job-" + j.ID + "/"
-	if p := strings.TrimSuffix(j.Report.Prefix, "/"); p != "" {
+	if p := strings.TrimSuffix(aws.ToString(j.report.Prefix), "/"); p != "" {
 		folder = p + "/" + folder
 	}
-	raw, err := s.Raw(ctx, awscall.Request{Service: "s3", Method: http.MethodGet, Path: bucket + folder + "manifest.json"})
+	raw, err := s.read(ctx, bucket, folder+"manifest.json")
 	if err != nil {
 		return err
 	}
@@ -223,7 +241,7 @@ func (s *s3Client) failures(ctx context.Context, j *s3Job) error {
 		if f.TaskExecutionStatus != "failed" {
 			continue
 		}
-		raw, err := s.Raw(ctx, awscall.Request{Service: "s3", Method: http.MethodGet, Path: bucket + f.Key})
+		raw, err := s.read(ctx, bucket, f.Key)
 		if err != nil {
 			return err
 		}
@@ -243,4 +261,13 @@ func (s *s3Client) failures(ctx context.Context, j *s3Job) error {
 		}
 	}
 	return nil
+}
+
+func (s *s3Client) read(ctx context.Context, bucket, key string) ([]byte, error) {
+	object, err := s.s3.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
+	if err != nil {
+		return nil, err
+	}
+	defer object.Body.Close()
+	return io.ReadAll(object.Body)
 }

@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
-	"net/http"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3control"
 	"github.com/urfave/cli/v2"
 )
 
@@ -24,19 +24,13 @@ func s3JobsCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			var answer struct {
-				Jobs []struct {
-					s3Job
-					Operation string
-				} `xml:"Jobs>member"`
-			}
-			if err := client.control(c.Context, http.MethodGet, "jobs", nil, &answer); err != nil {
+			list, err := client.control.ListJobs(c.Context, &s3control.ListJobsInput{AccountId: &client.account})
+			if err != nil {
 				return err
 			}
-			jobs := []s3Job{}
-			for _, j := range answer.Jobs {
-				j.s3Job.Operation = j.Operation
-				jobs = append(jobs, j.s3Job)
+			jobs := []*s3Job{}
+			for _, j := range list.Jobs {
+				jobs = append(jobs, newS3Job(j))
 			}
 			return outputOf(c).answer(jobs, func(w io.Writer) {
 				row(w, "JOB", "OPERATION", "STATUS", "OBJECTS", "DONE", "FAILED", "CREATED")

@@ -1,24 +1,16 @@
-// Package awscall sends the signed requests that `hive` itself makes to a node's AWS API, in the query and REST-JSON
-// protocols. It retries them where that is safe and useful. It knows no operation. It does not use the SDK's clients
-// because they would make up most of the binary.
+// Package awscall configures the AWS SDK's clients for the commands of `hive`. It never uses the SDK's default chain,
+// so a command reaches no metadata service and no endpoint but the given one.
 package awscall
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"crypto/md5" //nolint:gosec // S3's protocol has it
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -28,7 +20,12 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/smithy-go"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"hive/internal/textfile"
 )
@@ -53,31 +50,26 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%s (%s)", e.Message, e.Code) }
 
-// Client sends requests. It is safe for concurrent use.
+// Client is the connection that the SDK's clients share. It is safe for concurrent use.
 type Client struct {
-	cfg     Config
-	http    *http.Client
-	signer  *v4.Signer
-	clock   func() time.Time
-	reached atomic.Bool // an answer has arrived, so a refused connection means that the node restarts
+	// Explain may rewrite the error of a failed operation. Set it before the first call.
+	Explain func(error) error
+
+	cfg       Config
+	transport *http.Transport
+	reached   atomic.Bool // a response has arrived, so a refused connection means that the node is restarting
 }
 
-// Limits for retries and answers.
-const (
-	attempts   = 10
-	firstPause = 200 * time.Millisecond
-	longest    = 5 * time.Second
-	maxAnswer  = 16 << 20 // bytes
-)
+const maxResponse = 16 << 20 // bytes
 
-// New returns a Client. clock is time.Now.
-func New(cfg Config, clock func() time.Time) (*Client, error) {
+// New returns a Client.
+func New(cfg Config) (*Client, error) {
 	transport := &http.Transport{MaxIdleConnsPerHost: 32, ForceAttemptHTTP2: false}
 	if cfg.Socket != "" {
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", cfg.Socket)
 		}
-		cfg.Endpoint = "http://node/aws"
+		cfg.Endpoint, cfg.Region = "http://node/aws", "local" // the SDK requires a region
 	}
 	if u, err := url.Parse(cfg.Endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("the endpoint %q is not an http or https URL", cfg.Endpoint)
@@ -94,176 +86,92 @@ func New(cfg Config, clock func() time.Time) (*Client, error) {
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	}
 	cfg.Endpoint = strings.TrimSuffix(cfg.Endpoint, "/")
-	return &Client{cfg: cfg, http: &http.Client{Transport: transport}, signer: v4.NewSigner(), clock: clock}, nil
+	return &Client{cfg: cfg, transport: transport, Explain: func(err error) error { return err }}, nil
 }
 
-// Query calls an operation of a query service and decodes the XML answer into out, which may be nil.
-func (c *Client) Query(ctx context.Context, service, version, action string, params url.Values, out any) error {
-	form := url.Values{"Action": {action}, "Version": {version}}
-	for name, values := range params {
-		form[name] = values
+// For returns the SDK's configuration for the service with a signing name.
+func (c *Client) For(service string) aws.Config {
+	cfg := aws.Config{
+		BaseEndpoint: &c.cfg.Endpoint, Region: c.cfg.Region, HTTPClient: c.HTTP(time.Minute), Retryer: c.retryer,
+		Credentials: credentials.NewStaticCredentialsProvider(c.cfg.AccessKey, c.cfg.SecretKey, c.cfg.Token),
 	}
-	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded; charset=utf-8"}}
-	answer, err := c.send(ctx, Request{Service: service, Method: http.MethodPost, Path: "/", Header: header, Body: []byte(form.Encode())})
-	if err == nil && out != nil {
-		if err = xml.Unmarshal(answer, out); err != nil {
-			err = fmt.Errorf("%s: the response cannot be read: %w", action, err)
+	if c.cfg.Socket != "" {
+		cfg.BaseEndpoint, cfg.Credentials = new(c.cfg.Endpoint+"/"+service+"/"), aws.AnonymousCredentials{}
+	}
+	cfg.APIOptions = append(cfg.APIOptions, func(s *middleware.Stack) error {
+		return s.Initialize.Add(middleware.InitializeMiddlewareFunc("hive", c.call), middleware.Before)
+	})
+	return cfg
+}
+
+// call runs an operation and shortens its error for the terminal.
+func (c *Client) call(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,
+) (middleware.InitializeOutput, middleware.Metadata, error) {
+	out, metadata, err := next.HandleInitialize(smithyhttp.DisableEndpointHostPrefix(ctx, true), in)
+	if err != nil {
+		err = c.Explain(cause(err))
+	}
+	return out, metadata, err
+}
+
+// cause returns the *Error or the network error inside the SDK's wrappers.
+func cause(err error) error {
+	if send, ok := errors.AsType[*smithyhttp.RequestSendError](err); ok {
+		return send.Err
+	}
+	response, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if !ok || response.HTTPStatusCode() < 300 {
+		return err
+	}
+	if api, ok := errors.AsType[smithy.APIError](err); ok && api.ErrorCode() != "UnknownError" {
+		return &Error{response.HTTPStatusCode(), api.ErrorCode(), api.ErrorMessage()}
+	}
+	return &Error{response.HTTPStatusCode(), response.Response.Status, "the request was refused"}
+}
+
+// HTTP returns an HTTP client with a timeout for each attempt. It buffers responses, so that the SDK also retries an
+// interrupted download.
+func (c *Client) HTTP(timeout time.Duration) aws.HTTPClient {
+	return smithyhttp.ClientDoFunc(func(req *http.Request) (*http.Response, error) {
+		resp, err := (&http.Client{Transport: c.transport, Timeout: timeout}).Do(req)
+		if err != nil {
+			return nil, err
 		}
-	}
-	return err
-}
-
-// JSON sends a request to a REST-JSON service and decodes the JSON answer into out, which may be nil.
-func (c *Client) JSON(ctx context.Context, r Request, out any) error {
-	answer, err := c.send(ctx, r)
-	if err == nil && out != nil {
-		if err = json.Unmarshal(answer, out); err != nil {
-			err = fmt.Errorf("%s %s: the response cannot be read: %w", r.Method, r.Path, err)
+		defer resp.Body.Close()
+		c.reached.Store(true)
+		body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
+		if err != nil {
+			return nil, err
 		}
-	}
-	return err
-}
-
-// XML sends a request to a REST-XML service and decodes the XML answer into out, which may be nil.
-func (c *Client) XML(ctx context.Context, r Request, out any) error {
-	answer, err := c.Raw(ctx, r)
-	if err == nil && out != nil {
-		if err = xml.Unmarshal(answer, out); err != nil {
-			err = fmt.Errorf("%s %s: the response cannot be read: %w", r.Method, r.Path, err)
+		var admin struct{ Error string } // the admin socket's own format
+		if resp.StatusCode >= 400 && json.Unmarshal(body, &admin) == nil && admin.Error != "" {
+			return nil, &Error{resp.StatusCode, resp.Status, admin.Error}
 		}
-	}
-	return err
+		resp.Body = io.NopCloser(bytes.NewReader(body))
+		return resp, nil
+	})
 }
 
-// Raw sends a request and returns the answer as it is. S3 wants to know a body's MD5.
-func (c *Client) Raw(ctx context.Context, r Request) ([]byte, error) {
-	if len(r.Body) > 0 {
-		sum := md5.Sum(r.Body) //nolint:gosec // S3's protocol has it
-		header := http.Header{"Content-Md5": {base64.StdEncoding.EncodeToString(sum[:])}}
-		maps.Copy(header, r.Header)
-		r.Header = header
-	}
-	return c.send(ctx, r)
+// retryer outlasts the restart of a node. Every operation that the commands call is safe to repeat.
+func (c *Client) retryer() aws.Retryer {
+	return retry.NewStandard(func(o *retry.StandardOptions) {
+		o.MaxAttempts, o.RateLimiter = 10, ratelimit.None
+		o.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) {
+			return min(100*time.Millisecond<<attempt, 5*time.Second), nil
+		})
+		o.Retryables = []retry.IsErrorRetryable{retry.NoRetryCanceledError{}, retry.IsErrorRetryableFunc(
+			func(err error) aws.Ternary { return aws.BoolTernary(c.retryable(err)) })}
+	})
 }
 
-type Request struct {
-	Service, Method, Path string
-	Header                http.Header
-	Body                  []byte
-	Within                time.Duration // time limit of one attempt; 0 means a minute
-}
-
-// send repeats a request until it is answered or another attempt is pointless. Every operation that hive calls is
-// safe to repeat.
-func (c *Client) send(ctx context.Context, r Request) ([]byte, error) {
-	pause := firstPause
-	for try := 1; ; try++ {
-		answer, err := c.attempt(ctx, r)
-		if err == nil || try == attempts || ctx.Err() != nil || !c.hopeful(err) {
-			return answer, err
-		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return nil, ctx.Err()
-		}
-		pause = min(2*pause, longest)
+func (c *Client) retryable(err error) bool {
+	if e, ok := errors.AsType[*Error](cause(err)); ok {
+		return e.Status >= 500 && e.Status != http.StatusNotImplemented || e.Status == http.StatusTooManyRequests
 	}
-}
-
-// hopeful tells whether another attempt may succeed.
-func (c *Client) hopeful(err error) bool {
-	var answer *Error
-	if errors.As(err, &answer) {
-		return answer.Status >= 500 && answer.Status != http.StatusNotImplemented || answer.Status == http.StatusTooManyRequests
-	}
-	var unknown x509.UnknownAuthorityError
-	if errors.As(err, &unknown) {
+	if !errors.As(err, new(*smithyhttp.RequestSendError)) || errors.As(err, new(x509.UnknownAuthorityError)) {
 		return false
 	}
-	return c.reached.Load() || !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, syscall.ENOENT) && !isNoHost(err)
-}
-
-func isNoHost(err error) bool {
-	var dns *net.DNSError
-	return errors.As(err, &dns) && dns.IsNotFound
-}
-
-func (c *Client) attempt(ctx context.Context, r Request) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.Within, time.Minute))
-	defer cancel()
-	base := c.cfg.Endpoint
-	if c.cfg.Socket != "" {
-		base += "/" + r.Service
-	}
-	req, err := http.NewRequestWithContext(ctx, r.Method, base+r.Path, bytes.NewReader(r.Body))
-	if err != nil {
-		return nil, err
-	}
-	for name, values := range r.Header {
-		req.Header[name] = values
-	}
-	if err := c.sign(ctx, req, r); err != nil {
-		return nil, err
-	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	c.reached.Store(true)
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	if err != nil {
-		return nil, err
-	}
-	if resp.StatusCode/100 != 2 {
-		return nil, readError(resp, answer)
-	}
-	return answer, nil
-}
-
-func (c *Client) sign(ctx context.Context, req *http.Request, r Request) error {
-	if c.cfg.Socket != "" {
-		return nil
-	}
-	sum := sha256.Sum256(r.Body)
-	keys := aws.Credentials{AccessKeyID: c.cfg.AccessKey, SecretAccessKey: c.cfg.SecretKey, SessionToken: c.cfg.Token}
-	hash := hex.EncodeToString(sum[:])
-	if r.Service != "s3" {
-		return c.signer.SignHTTP(ctx, keys, req, hash, r.Service, c.cfg.Region, c.clock())
-	}
-	req.Header.Set("X-Amz-Content-Sha256", hash)
-	return c.signer.SignHTTP(ctx, keys, req, hash, r.Service, c.cfg.Region, c.clock(), func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
-}
-
-// readError decodes an error in any of the services' formats.
-func readError(resp *http.Response, answer []byte) *Error {
-	e := &Error{Status: resp.StatusCode}
-	var asJSON struct {
-		Type    string `json:"__type"`
-		Message string // matched in any letter case
-		Error   string // used by the admin socket
-	}
-	var asXML struct {
-		EC2   struct{ Code, Message string } `xml:"Errors>Error"`
-		Query struct{ Code, Message string } `xml:"Error"`
-		Code  string
-		Text  string `xml:"Message"`
-	}
-	switch {
-	case json.Unmarshal(answer, &asJSON) == nil:
-		e.Code, e.Message = asJSON.Type, asJSON.Message+asJSON.Error
-	case xml.Unmarshal(answer, &asXML) == nil:
-		e.Code = asXML.EC2.Code + asXML.Query.Code + asXML.Code
-		e.Message = asXML.EC2.Message + asXML.Query.Message + asXML.Text
-	}
-	if e.Code == "" {
-		e.Code = resp.Status
-	}
-	if e.Message == "" {
-		e.Message = "the request was refused"
-	}
-	return e
+	dns, ok := errors.AsType[*net.DNSError](err)
+	absent := ok && dns.IsNotFound || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
+	return c.reached.Load() || !absent
 }

@@ -14,7 +14,9 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/ebs"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
 )
 
 // answers starts a server that gives the answers in turn and repeats the last one. requests counts the requests.
@@ -36,9 +38,14 @@ func says(status int, body string) func(http.ResponseWriter, *http.Request) {
 	}
 }
 
+func identify(ctx context.Context, c *Client) error {
+	_, err := sts.NewFromConfig(c.For("sts")).GetCallerIdentity(ctx, nil)
+	return err
+}
+
 func signed(t *testing.T, endpoint string) *Client {
 	t.Helper()
-	c, err := New(Config{Endpoint: endpoint, Region: "r", AccessKey: "AK", SecretKey: "SK"}, time.Now)
+	c, err := New(Config{Endpoint: endpoint, Region: "r", AccessKey: "AK", SecretKey: "SK"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,16 +60,19 @@ func TestARequestIsSignedForItsServiceAndRead(t *testing.T) {
 			t.Error(err)
 		}
 		auth, body = r.Header.Get("Authorization"), string(raw)
-		_, _ = io.WriteString(w, `<A><name>x</name></A>`)
+		_, _ = io.WriteString(w, `<A><GetCallerIdentityResult><Account>x</Account></GetCallerIdentityResult></A>`)
 	})
-	var out struct {
-		Name string `xml:"name"`
+	ambient, _ := answers(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("ambient request: %s", r.URL) })
+	for _, name := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_STS", "AWS_EC2_METADATA_SERVICE_ENDPOINT"} {
+		t.Setenv(name, ambient.URL)
 	}
-	err := signed(t, srv.URL).Query(t.Context(), "ec2", "2016-11-15", "DescribeImages", url.Values{"Owner.1": {"self"}}, &out)
-	if err != nil || out.Name != "x" || !strings.Contains(auth, "AK/") || !strings.Contains(auth, "/r/ec2/aws4_request") {
+	t.Setenv("AWS_DEFAULTS_MODE", "auto")
+	t.Setenv("AWS_REGION", "ambient")
+	out, err := sts.NewFromConfig(signed(t, srv.URL).For("sts")).GetCallerIdentity(t.Context(), nil)
+	if err != nil || *out.Account != "x" || !strings.Contains(auth, "AK/") || !strings.Contains(auth, "/r/sts/aws4_request") {
 		t.Errorf("%v, %+v, %s", err, out, auth)
 	}
-	if form, err := url.ParseQuery(body); err != nil || form.Get("Action") != "DescribeImages" || form.Get("Owner.1") != "self" || form.Get("Version") != "2016-11-15" {
+	if form, err := url.ParseQuery(body); err != nil || form.Get("Action") != "GetCallerIdentity" {
 		t.Errorf("%s, %v", body, err)
 	}
 }
@@ -77,8 +87,8 @@ func TestARequestIsTriedAgainUntilItIsAnswered(t *testing.T) {
 		_ = conn.Close()
 	}
 	srv, requests := answers(t, says(503, ""), cut, says(200, `{"Status":"completed"}`))
-	var out struct{ Status string }
-	err := signed(t, srv.URL).JSON(t.Context(), Request{Service: "ebs", Method: "POST", Path: "/snapshots/completion/snap-1"}, &out)
+	out, err := ebs.NewFromConfig(signed(t, srv.URL).For("ebs")).CompleteSnapshot(t.Context(),
+		&ebs.CompleteSnapshotInput{SnapshotId: new("snap-1"), ChangedBlocksCount: new(int32)})
 	if err != nil || out.Status != "completed" || requests.Load() != 3 {
 		t.Errorf("%v, %+v after %d requests", err, out, requests.Load())
 	}
@@ -86,17 +96,13 @@ func TestARequestIsTriedAgainUntilItIsAnswered(t *testing.T) {
 
 func TestARefusalIsReadAndNotTriedAgain(t *testing.T) {
 	for name, c := range map[string]struct{ body, code, message string }{
-		"EC2's":         {`<Response><Errors><Error><Code>A</Code><Message>m</Message></Error></Errors></Response>`, "A", "m"},
 		"IAM's":         {`<ErrorResponse><Error><Code>A</Code><Message>m</Message></Error></ErrorResponse>`, "A", "m"},
-		"S3's":          {`<Error><Code>A</Code><Message>m</Message></Error>`, "A", "m"},
-		"a JSON one":    {`{"__type":"A","Message":"m","Reason":"R"}`, "A", "m"},
-		"another JSON":  {`{"__type":"A","message":"m"}`, "A", "m"},
 		"the daemon's":  {`{"error":"m"}`, "403 Forbidden", "m"},
 		"not a refusal": {`what`, "403 Forbidden", "the request was refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			srv, requests := answers(t, says(403, c.body))
-			err := signed(t, srv.URL).Query(t.Context(), "ec2", "v", "A", nil, nil)
+			err := identify(t.Context(), signed(t, srv.URL))
 			var refused *Error
 			if !errors.As(err, &refused) || refused.Code != c.code || refused.Message != c.message || refused.Status != 403 || requests.Load() != 1 {
 				t.Errorf("%v after %d requests", err, requests.Load())
@@ -114,14 +120,14 @@ func TestANodeThatWasNeverReachedIsNotWaitedFor(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := signed(t, endpoint).Query(t.Context(), "ec2", "v", "A", nil, nil); !errors.Is(err, syscall.ECONNREFUSED) {
+	if err := identify(t.Context(), signed(t, endpoint)); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("%v", err)
 	}
-	c, err := New(Config{Socket: filepath.Join(t.TempDir(), "none")}, time.Now)
+	c, err := New(Config{Socket: filepath.Join(t.TempDir(), "none")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Query(t.Context(), "ec2", "v", "A", nil, nil); !errors.Is(err, syscall.ENOENT) {
+	if err := identify(t.Context(), c); !errors.Is(err, syscall.ENOENT) {
 		t.Errorf("%v", err)
 	}
 }
@@ -132,7 +138,7 @@ func TestTheCallersEndEndsTheTrying(t *testing.T) {
 		cancel()
 		w.WriteHeader(503)
 	})
-	if err := signed(t, srv.URL).Query(ctx, "ec2", "v", "A", nil, nil); err == nil {
+	if err := identify(ctx, signed(t, srv.URL)); err == nil {
 		t.Error("no error")
 	}
 }
@@ -187,7 +193,7 @@ func TestABadEndpointOrCAIsTold(t *testing.T) {
 	for _, cfg := range []Config{
 		{Endpoint: "10.0.0.1:9999"}, {Endpoint: "ftp://x"}, {Endpoint: "http://"}, {Endpoint: "https://x", CAFile: bad}, {Endpoint: "https://x", CAFile: bad + "none"},
 	} {
-		if _, err := New(cfg, time.Now); err == nil {
+		if _, err := New(cfg); err == nil {
 			t.Errorf("%+v is taken", cfg)
 		}
 	}
