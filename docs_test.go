@@ -75,6 +75,22 @@ func TestLinksInPagesResolve(t *testing.T) {
 }
 
 // A path is relative to the root, or is the end of a path below the page's own directory.
+func TestTheDesignListsEveryPackage(t *testing.T) {
+	design, err := os.ReadFile("DESIGN.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range packages(t) {
+		folder, name := element(p.ImportPath, 1), element(p.ImportPath, 2)
+		if name == "" || name == "gen" || name == "internal" || folder == "cmd" || forTests(p.ImportPath) {
+			continue
+		}
+		if !regexp.MustCompile(`(?m)^` + folder + `/ (.|\n )*\b` + name + `\b`).Match(design) {
+			t.Errorf("the map in DESIGN.md lacks %s/%s", folder, name)
+		}
+	}
+}
+
 func TestSourcePathsInPagesExist(t *testing.T) {
 	paths, pages := readTree(t)
 	for page, text := range pages {

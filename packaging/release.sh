@@ -30,7 +30,7 @@ tool() { # tool NAME ARGS...: one of packaging/tools/go.mod
 archive() { # archive ARCH TREE
   local name=hive-$version-linux-$1
   cp -r "$2" "$work/$name"
-  cp install.sh docs/install.md "$work/$name/"
+  cp -r install.sh README.md SECURITY.md docs "$work/$name/"
   tar --sort=name --owner=0 --group=0 --numeric-owner --format=gnu --mtime="@$SOURCE_DATE_EPOCH" -C "$work" -c "$name" | gzip -9n >"$out/$name.tar.gz"
 }
 
