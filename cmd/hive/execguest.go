@@ -14,8 +14,8 @@ import (
 	"hive/vm/jail"
 )
 
-// execGuestCommand is the wrapper through which the daemon starts QEMU. It restores the timer slack, which only the
-// thread itself can change, enters the guest's cgroup and jail, and then replaces itself with QEMU.
+// execGuestCommand is the wrapper through which the daemon starts QEMU. It enters the guest's cgroup and jail, and then
+// replaces itself with QEMU.
 func execGuestCommand() *cli.Command {
 	return &cli.Command{
 		Name: "exec-guest", Hidden: true, SkipFlagParsing: true, Usage: "execute a command in a guest's sandbox",
@@ -36,8 +36,7 @@ func execGuestCommand() *cli.Command {
 				return err
 			}
 			runtime.LockOSThread()
-			// A value of 0 would restore the slack that the thread inherited from the daemon. The kernel's usual
-			// slack is 50 µs.
+			// A daemon that was upgraded in place from 0.2.0 has inherited a timer slack of 1 ms.
 			if err := unix.Prctl(unix.PR_SET_TIMERSLACK, usualTimerSlack, 0, 0, 0); err != nil {
 				return fmt.Errorf("timer slack: %w", err)
 			}

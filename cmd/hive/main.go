@@ -36,9 +36,6 @@ const (
 )
 
 func main() {
-	if err := relaxTimers(os.Args); err != nil { // on failure the daemon runs with the usual timers
-		fmt.Fprintln(os.Stderr, "hive:", err)
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal kills the process
 	os.Exit(run(ctx, os.Args, os.Stdin, os.Stdout, os.Stderr))
