@@ -154,3 +154,11 @@ func Time(ms int64) *time.Time {
 	t := time.UnixMilli(ms).UTC()
 	return &t
 }
+
+// Optional returns nil for "", so that a response omits the member.
+func Optional(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}

@@ -1,9 +1,12 @@
 package operation
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
 // Page is what a listing was asked for: up to Max items whose key is after a key.
@@ -37,4 +40,13 @@ func Cut[T any](p Page, items []T, key func(T) string) ([]T, *string) {
 		return items, nil
 	}
 	return slices.Clip(items[:p.Max]), Token(key(items[p.Max-1]))
+}
+
+// Page returns the page after a token, which is nil for the first one. Its size is limit, or else usual.
+func (s *Steps) Page(token *string, limit *int32, usual int) (Page, error) {
+	after, ok := After(aws.ToString(token))
+	if token != nil && !ok {
+		return Page{}, s.Service.BadPage
+	}
+	return Page{After: after, Max: cmp.Or(int(aws.ToInt32(limit)), usual)}, nil
 }

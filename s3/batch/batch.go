@@ -59,7 +59,7 @@ func New(cfg Config) *Service {
 	group := cfg.Control
 	s := &Service{cfg: cfg}
 	if group != nil {
-		s.steps = operation.Steps{Group: operation.InTime(group, cfg.API.InDoubt), Service: cfg.API, Refusal: refusals.Translate}
+		s.steps = *operation.NewSteps(group, cfg.API, refusals)
 	}
 	return s
 }

@@ -91,8 +91,8 @@ func startsWithin(filters []types.Filter) (within func(ms int64) bool, rest []ty
 func (s *Service) activityOut(g *fsm.ScalingGroup, a fsm.ScalingActivity) types.Activity {
 	progress := map[string]int32{fsm.ActivityWaits: 0, fsm.ActivityPreService: 30, fsm.ActivityInProgress: 50}
 	out := types.Activity{
-		ActivityId: &a.ID, AutoScalingGroupName: &a.GroupName, AutoScalingGroupARN: aws.String(g.ARN(s.cfg.Region)), Cause: &a.Cause, Description: &a.Description, Details: given(a.Details),
-		StartTime: aws.Time(time.UnixMilli(a.Began).UTC()), EndTime: operation.Time(a.Ended), StatusCode: types.ScalingActivityStatusCode(a.Status), StatusMessage: given(a.Message), Progress: aws.Int32(100),
+		ActivityId: &a.ID, AutoScalingGroupName: &a.GroupName, AutoScalingGroupARN: aws.String(g.ARN(s.cfg.Region)), Cause: &a.Cause, Description: &a.Description, Details: operation.Optional(a.Details),
+		StartTime: aws.Time(time.UnixMilli(a.Began).UTC()), EndTime: operation.Time(a.Ended), StatusCode: types.ScalingActivityStatusCode(a.Status), StatusMessage: operation.Optional(a.Message), Progress: aws.Int32(100),
 	}
 	if a.Ended == 0 {
 		out.Progress = aws.Int32(progress[a.Status])

@@ -72,18 +72,6 @@ func invalid(format string, args ...any) *protocol.Error {
 
 func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
 
-// root returns the root user of an account, as whom its groups call other services.
-func (s *Service) root(owner fsm.AccountID) *principal.Caller {
-	return &principal.Caller{Account: string(owner), ARN: principal.RootARN(string(owner)), UserID: string(owner), Root: true, Region: s.cfg.Region}
-}
-
-func given(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
-}
-
 // newID draws a UUID.
 func (s *Service) newID() (string, error) {
 	id, err := uuid.NewRandomFromReader(s.cfg.Rand)

@@ -125,7 +125,7 @@ func templateOut(m *fsm.ScalingMember) *types.LaunchTemplateSpecification {
 	if m.Template == "" {
 		return nil
 	}
-	return &types.LaunchTemplateSpecification{LaunchTemplateId: aws.String(string(m.Template)), LaunchTemplateName: given(m.TemplateName), Version: aws.String(strconv.FormatInt(m.Version, 10))}
+	return &types.LaunchTemplateSpecification{LaunchTemplateId: aws.String(string(m.Template)), LaunchTemplateName: operation.Optional(m.TemplateName), Version: aws.String(strconv.FormatInt(m.Version, 10))}
 }
 
 // DescribeAutoScalingInstances describes the instances of the account's groups.

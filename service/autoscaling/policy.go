@@ -32,7 +32,7 @@ const maxSteps = 20
 
 // checkPolicy refuses what no policy can be, and completes the rest.
 func (s *Service) checkPolicy(in *sdk.PutScalingPolicyInput) error {
-	in.PolicyType = cmp.Or(given(aws.ToString(in.PolicyType)), aws.String(simple))
+	in.PolicyType = cmp.Or(operation.Optional(aws.ToString(in.PolicyType)), aws.String(simple))
 	codes, members := &s.steps.Service.Parameters, []string{"AutoScalingGroupName", "PolicyName", "PolicyType", "Enabled"}
 	switch *in.PolicyType {
 	case tracking:

@@ -328,7 +328,7 @@ func (s *Service) DescribeInstanceRefreshes(ctx context.Context, c *principal.Ca
 
 func refreshOut(x refresh) types.InstanceRefresh {
 	return types.InstanceRefresh{
-		InstanceRefreshId: &x.ID, AutoScalingGroupName: &x.GroupName, Status: x.Status, StatusReason: given(x.Reason), StartTime: operation.Time(x.Began), EndTime: operation.Time(x.Ended),
+		InstanceRefreshId: &x.ID, AutoScalingGroupName: &x.GroupName, Status: x.Status, StatusReason: operation.Optional(x.Reason), StartTime: operation.Time(x.Began), EndTime: operation.Time(x.Ended),
 		PercentageComplete: aws.Int32(x.percentage()), InstancesToUpdate: aws.Int32(int32(len(x.Old))), Preferences: x.asked.Preferences, DesiredConfiguration: x.asked.DesiredConfiguration,
 		Strategy: types.RefreshStrategyRolling, RollbackDetails: x.Undone,
 	}

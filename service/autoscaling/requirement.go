@@ -78,7 +78,7 @@ func (s *Service) recipes(ctx context.Context, owner fsm.AccountID, d *definitio
 			meets[r.typ] = r
 		}
 	}
-	known, err := s.cfg.Types.DescribeInstanceTypes(ctx, s.root(owner), &ec2.DescribeInstanceTypesInput{})
+	known, err := s.cfg.Types.DescribeInstanceTypes(ctx, principal.RootOf(string(owner), s.cfg.Region), &ec2.DescribeInstanceTypesInput{})
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +138,7 @@ func (s *Service) typesFor(ctx context.Context, owner fsm.AccountID, r recipe) (
 	if err != nil {
 		return nil, err
 	}
-	found, err := s.cfg.Types.GetInstanceTypesFromInstanceRequirements(ctx, s.root(owner), in)
+	found, err := s.cfg.Types.GetInstanceTypesFromInstanceRequirements(ctx, principal.RootOf(string(owner), s.cfg.Region), in)
 	if e := (*protocol.Error)(nil); errors.As(err, &e) && e.Status < http.StatusInternalServerError {
 		return nil, invalid("The InstanceRequirements are not valid. %s", e.Message)
 	}

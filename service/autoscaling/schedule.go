@@ -93,7 +93,7 @@ func (s *Service) PutScheduledUpdateGroupAction(
 		}
 		return s.putSchedule(d, &g, types.ScheduledUpdateGroupActionRequest{
 			ScheduledActionName: in.ScheduledActionName, MinSize: in.MinSize, MaxSize: in.MaxSize, DesiredCapacity: in.DesiredCapacity,
-			StartTime: cmp.Or(in.StartTime, in.Time), EndTime: in.EndTime, Recurrence: given(aws.ToString(in.Recurrence)), TimeZone: given(aws.ToString(in.TimeZone)),
+			StartTime: cmp.Or(in.StartTime, in.Time), EndTime: in.EndTime, Recurrence: operation.Optional(aws.ToString(in.Recurrence)), TimeZone: operation.Optional(aws.ToString(in.TimeZone)),
 		})
 	})
 }

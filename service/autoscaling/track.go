@@ -19,6 +19,7 @@ import (
 	cwtypes "github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/fsm"
 )
 
@@ -115,7 +116,7 @@ func (s *Service) latest(ctx context.Context, a *alarm, aggregation string) (flo
 	queries, d := a.def.Metrics, &a.def
 	if len(queries) == 0 {
 		queries = []cwtypes.MetricDataQuery{{Id: aws.String("m1"), MetricStat: &cwtypes.MetricStat{
-			Metric: &cwtypes.Metric{Namespace: d.Namespace, MetricName: d.MetricName, Dimensions: d.Dimensions}, Period: d.Period, Stat: cmp.Or(given(string(d.Statistic)), d.ExtendedStatistic), Unit: d.Unit,
+			Metric: &cwtypes.Metric{Namespace: d.Namespace, MetricName: d.MetricName, Dimensions: d.Dimensions}, Period: d.Period, Stat: cmp.Or(operation.Optional(string(d.Statistic)), d.ExtendedStatistic), Unit: d.Unit,
 		}}}
 	}
 	periods := max(int(aws.ToInt32(d.EvaluationPeriods)), 1)
@@ -148,7 +149,7 @@ func (s *Service) values(ctx context.Context, owner fsm.AccountID, queries []cwt
 	}
 	start := time.Unix(now.Add(-within).Unix()/period*period, 0) // the same periods as an alarm's
 	for some := range slices.Chunk(queries, maxQueries) {
-		found, err := s.cfg.Metrics.GetMetricData(ctx, s.root(owner), &cloudwatch.GetMetricDataInput{StartTime: &start, EndTime: &now, MetricDataQueries: some})
+		found, err := s.cfg.Metrics.GetMetricData(ctx, principal.RootOf(string(owner), s.cfg.Region), &cloudwatch.GetMetricDataInput{StartTime: &start, EndTime: &now, MetricDataQueries: some})
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	awsec2 "github.com/aws/aws-sdk-go-v2/service/ec2"
 
+	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 )
@@ -29,7 +30,7 @@ func (r *rig) withWeights(overrides ...string) *types.MixedInstancesPolicy {
 	var all []types.LaunchTemplateOverrides
 	for _, o := range overrides {
 		typ, weight, _ := strings.Cut(o, "=")
-		all = append(all, types.LaunchTemplateOverrides{InstanceType: &typ, WeightedCapacity: given(weight)})
+		all = append(all, types.LaunchTemplateOverrides{InstanceType: &typ, WeightedCapacity: operation.Optional(weight)})
 	}
 	return r.mixed(all...)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/fsm"
 )
 
@@ -164,7 +165,7 @@ func (s *Service) message(x fsm.Alarm, d *definition) ([]byte, error) {
 		dimensions = append(dimensions, map[string]*string{"name": x.Name, "value": x.Value})
 	}
 	trigger := map[string]any{
-		"MetricName": d.MetricName, "Namespace": d.Namespace, "Unit": given(string(d.Unit)), "Dimensions": dimensions, "Period": d.Period,
+		"MetricName": d.MetricName, "Namespace": d.Namespace, "Unit": operation.Optional(string(d.Unit)), "Dimensions": dimensions, "Period": d.Period,
 		"StatisticType": "Statistic", "Statistic": snsStatistics[d.Statistic],
 		"EvaluationPeriods": d.EvaluationPeriods, "DatapointsToAlarm": d.DatapointsToAlarm, "ComparisonOperator": d.ComparisonOperator, "Threshold": d.Threshold,
 		"TreatMissingData": aws.ToString(d.TreatMissingData), "Metrics": d.Metrics,

@@ -1,7 +1,6 @@
 package cloudwatch
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,7 +27,7 @@ func (s *Service) DescribeAlarms(ctx context.Context, c *principal.Caller, in *s
 	case len(in.AlarmTypes) > 0 && !slices.Contains(in.AlarmTypes, types.AlarmTypeMetricAlarm):
 		return out, nil
 	}
-	page, err := pageOf(in.NextToken, in.MaxRecords, 50)
+	page, err := s.steps.Page(in.NextToken, in.MaxRecords, 50)
 	if err != nil {
 		return nil, err
 	}
@@ -62,35 +61,16 @@ func (s *Service) DescribeAlarms(ctx context.Context, c *principal.Caller, in *s
 	return out, err
 }
 
-// pageOf returns the page that a request asks for.
-func pageOf(token *string, most *int32, usual int) (operation.Page, error) {
-	p := operation.Page{Max: cmp.Or(int(aws.ToInt32(most)), usual)}
-	if token != nil {
-		var ok bool
-		if p.After, ok = operation.After(*token); !ok {
-			return p, bad("InvalidNextToken", "The next token specified is invalid.")
-		}
-	}
-	return p, nil
-}
-
 func (s *Service) alarmOut(x fsm.Alarm) (types.MetricAlarm, error) {
 	d, err := definitionOf(x)
 	return types.MetricAlarm{
 		AlarmName: &x.Name, AlarmArn: aws.String(x.ARN(s.cfg.Region)), ActionsEnabled: aws.Bool(!x.Quiet), AlarmConfigurationUpdatedTimestamp: operation.Time(x.Defined),
-		StateValue: types.StateValue(x.State), StateReason: &x.Reason, StateReasonData: given(x.ReasonData), StateUpdatedTimestamp: operation.Time(x.Judged), StateTransitionedTimestamp: operation.Time(x.Turned),
+		StateValue: types.StateValue(x.State), StateReason: &x.Reason, StateReasonData: operation.Optional(x.ReasonData), StateUpdatedTimestamp: operation.Time(x.Judged), StateTransitionedTimestamp: operation.Time(x.Turned),
 		AlarmDescription: d.AlarmDescription, AlarmActions: texts(d.AlarmActions), OKActions: texts(d.OKActions), InsufficientDataActions: texts(d.InsufficientDataActions),
 		MetricName: d.MetricName, Namespace: d.Namespace, Statistic: d.Statistic, ExtendedStatistic: d.ExtendedStatistic, Dimensions: append([]types.Dimension{}, d.Dimensions...),
 		Period: d.Period, Unit: d.Unit, EvaluationPeriods: d.EvaluationPeriods, DatapointsToAlarm: d.DatapointsToAlarm, Threshold: d.Threshold,
 		ComparisonOperator: d.ComparisonOperator, TreatMissingData: d.TreatMissingData, EvaluateLowSampleCountPercentile: d.EvaluateLowSampleCountPercentile, Metrics: d.Metrics,
 	}, err
-}
-
-func given(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
 }
 
 // texts makes a list that is in the answer even if it is empty.
@@ -133,7 +113,7 @@ func (s *Service) DescribeAlarmHistory(ctx context.Context, c *principal.Caller,
 	if in.AlarmContributorId != nil {
 		return nil, invalid("The parameter AlarmContributorId is not supported. Omit it.")
 	}
-	page, err := pageOf(in.NextToken, in.MaxRecords, 100)
+	page, err := s.steps.Page(in.NextToken, in.MaxRecords, 100)
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +141,7 @@ func (s *Service) DescribeAlarmHistory(ctx context.Context, c *principal.Caller,
 	rows, out.NextToken = operation.Cut(page, rows, func(e event) string { return e.key })
 	for _, e := range rows {
 		out.AlarmHistoryItems = append(out.AlarmHistoryItems, types.AlarmHistoryItem{
-			AlarmName: &e.name, AlarmType: types.AlarmTypeMetricAlarm, Timestamp: operation.Time(e.Time), HistoryItemType: types.HistoryItemType(e.Kind), HistorySummary: &e.Summary, HistoryData: given(e.Data),
+			AlarmName: &e.name, AlarmType: types.AlarmTypeMetricAlarm, Timestamp: operation.Time(e.Time), HistoryItemType: types.HistoryItemType(e.Kind), HistorySummary: &e.Summary, HistoryData: operation.Optional(e.Data),
 		})
 	}
 	return out, nil

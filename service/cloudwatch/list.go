@@ -37,14 +37,11 @@ func (s *Service) ListMetrics(ctx context.Context, c *principal.Caller, in *sdk.
 	rows := slices.DeleteFunc(found.Found, func(x points.Listed) bool {
 		return in.MetricName != nil && x.Name != *in.MetricName || !hasDimensions(x.Dimensions, in.Dimensions)
 	})
-	after := ""
-	if in.NextToken != nil {
-		var ok bool
-		if after, ok = operation.After(*in.NextToken); !ok {
-			return nil, s.steps.Service.BadPage
-		}
+	page, err := s.steps.Page(in.NextToken, nil, listPage)
+	if err != nil {
+		return nil, err
 	}
-	rows, next := operation.Cut(operation.Page{After: after, Max: listPage}, rows, listKey)
+	rows, next := operation.Cut(page, rows, listKey)
 	out := &sdk.ListMetricsOutput{NextToken: next, Metrics: []types.Metric{}}
 	for _, x := range rows {
 		out.Metrics = append(out.Metrics, metricOf(x.Series))

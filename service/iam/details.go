@@ -173,7 +173,7 @@ func (d *details) role(r fsm.Role) types.RoleDetail {
 		out.InstanceProfileList = append(out.InstanceProfileList, profileOut(d.v, p))
 	}
 	if used, ok := fsm.RoleLastUsed(d.v, d.account, r.ID); ok {
-		out.RoleLastUsed.LastUsedDate, out.RoleLastUsed.Region = date(used.Time), optional(used.Region)
+		out.RoleLastUsed.LastUsedDate, out.RoleLastUsed.Region = date(used.Time), operation.Optional(used.Region)
 	}
 	return out
 }
@@ -217,7 +217,7 @@ func (d *details) awsPolicies(start string) {
 func (d *details) policy(l listedPolicy, description string, versions []types.PolicyVersion) {
 	p := l.out(fsm.PolicyUseOf(d.v, d.account, l.arn))
 	d.out.Policies = append(d.out.Policies, types.ManagedPolicyDetail{
-		Arn: p.Arn, PolicyName: p.PolicyName, PolicyId: p.PolicyId, Path: p.Path, DefaultVersionId: p.DefaultVersionId, Description: optional(description),
+		Arn: p.Arn, PolicyName: p.PolicyName, PolicyId: p.PolicyId, Path: p.Path, DefaultVersionId: p.DefaultVersionId, Description: operation.Optional(description),
 		AttachmentCount: p.AttachmentCount, PermissionsBoundaryUsageCount: p.PermissionsBoundaryUsageCount, IsAttachable: p.IsAttachable,
 		CreateDate: p.CreateDate, UpdateDate: p.UpdateDate, PolicyVersionList: versions,
 	})

@@ -202,7 +202,7 @@ func (a accessedService) out() types.ServiceLastAccessed {
 			continue
 		}
 		if total++; total == 1 { // the latest use comes first
-			out.LastAuthenticated, out.LastAuthenticatedEntity, out.LastAuthenticatedRegion = date(e.Used), aws.String(e.ARN), optional(e.Region)
+			out.LastAuthenticated, out.LastAuthenticatedEntity, out.LastAuthenticatedRegion = date(e.Used), aws.String(e.ARN), operation.Optional(e.Region)
 		}
 	}
 	out.TotalAuthenticatedEntities = aws.Int32(total)

@@ -16,6 +16,7 @@ import (
 	"hive/awsd/auth/param"
 	"hive/awsd/auth/policy"
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
 )
@@ -116,7 +117,7 @@ func (s *Service) GetPolicy(ctx context.Context, c *principal.Caller, in *awsiam
 		use := fsm.PolicyUseOf(v, fsm.AccountID(c.Account), arn)
 		if m, ok := awspolicy.ByARN(arn); ok {
 			out = awsListed(m).out(use)
-			out.Description, out.Tags = optional(m.Description), []types.Tag{}
+			out.Description, out.Tags = operation.Optional(m.Description), []types.Tag{}
 			return nil
 		}
 		p, ok := fsm.ManagedPolicyByARN(v, fsm.AccountID(c.Account), arn)
@@ -124,7 +125,7 @@ func (s *Service) GetPolicy(ctx context.Context, c *principal.Caller, in *awsiam
 			return fsm.Refuse(fsm.ErrNotFound, "policy", arn)
 		}
 		out = ownListed(p).out(use)
-		out.Description, out.Tags = optional(p.Description), tagsOut(p.Tags)
+		out.Description, out.Tags = operation.Optional(p.Description), tagsOut(p.Tags)
 		return nil
 	})
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"hive/awsd/auth/param"
 	"hive/awsd/auth/policy"
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
 )
@@ -39,16 +40,8 @@ func roleOut(r fsm.Role, trust string) types.Role {
 func roleListed(v *fsm.View, r fsm.Role) types.Role {
 	out := roleOut(r, r.TrustNow(v))
 	out.MaxSessionDuration = aws.Int32(r.MaxSession)
-	out.Description = optional(r.Description)
+	out.Description = operation.Optional(r.Description)
 	return out
-}
-
-// optional returns nil for an empty text, so that the answer leaves it out.
-func optional(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
 }
 
 // boundaryType is the value that AWS returns. It differs from the enum in the model.
@@ -187,7 +180,7 @@ func (s *Service) GetRole(ctx context.Context, c *principal.Caller, in *awsiam.G
 		}
 		shown.RoleLastUsed = &types.RoleLastUsed{}
 		if used, ok := fsm.RoleLastUsed(v, role.Account, role.ID); ok {
-			shown.RoleLastUsed.LastUsedDate, shown.RoleLastUsed.Region = date(used.Time), optional(used.Region)
+			shown.RoleLastUsed.LastUsedDate, shown.RoleLastUsed.Region = date(used.Time), operation.Optional(used.Region)
 		}
 		out.Role = &shown
 		return nil

@@ -167,7 +167,7 @@ func (s *Service) GetServerCertificate(ctx context.Context, c *principal.Caller,
 		return nil, err
 	}
 	return &awsiam.GetServerCertificateOutput{ServerCertificate: &types.ServerCertificate{
-		ServerCertificateMetadata: serverCertOut(cert), CertificateBody: aws.String(cert.Body), CertificateChain: optional(cert.Chain), Tags: tagsOut(cert.Tags),
+		ServerCertificateMetadata: serverCertOut(cert), CertificateBody: aws.String(cert.Body), CertificateChain: operation.Optional(cert.Chain), Tags: tagsOut(cert.Tags),
 	}}, nil
 }
 

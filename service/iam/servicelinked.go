@@ -13,6 +13,7 @@ import (
 	"hive/awsd/auth/awspolicy"
 	"hive/awsd/auth/param"
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/fsm"
 )
 
@@ -226,7 +227,7 @@ func (s *Service) CreateServiceLinkedRole(ctx context.Context, c *principal.Call
 		return nil, err
 	}
 	out := roleOut(role, role.Trust)
-	out.Description = optional(role.Description)
+	out.Description = operation.Optional(role.Description)
 	return &awsiam.CreateServiceLinkedRoleOutput{Role: &out}, nil
 }
 

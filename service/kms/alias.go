@@ -128,7 +128,7 @@ func (s *Service) ListAliases(ctx context.Context, c *principal.Caller, in *sdk.
 		return nil, err
 	}
 	operation.SortByKey(rows, aliasName)
-	rows, next, err := page(rows, in.Limit, in.Marker, aliasName)
+	rows, next, err := page(s, rows, in.Limit, in.Marker, aliasName)
 	return &sdk.ListAliasesOutput{NextMarker: next, Truncated: next != nil, Aliases: operation.Each(rows, func(x fsm.KeyAlias) types.AliasListEntry {
 		return types.AliasListEntry{
 			AliasName: &x.Name, AliasArn: s.arn(x.Account, x.Name), TargetKeyId: aws.String(string(x.Key)), CreationDate: operation.Time(x.Created), LastUpdatedDate: operation.Time(x.Updated),

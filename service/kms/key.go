@@ -137,7 +137,7 @@ func (s *Service) ListKeys(ctx context.Context, c *principal.Caller, in *sdk.Lis
 		return nil, err
 	}
 	slices.Sort(ids)
-	ids, next, err := page(ids, in.Limit, in.Marker, func(id string) string { return id })
+	ids, next, err := page(s, ids, in.Limit, in.Marker, func(id string) string { return id })
 	return &sdk.ListKeysOutput{NextMarker: next, Truncated: next != nil, Keys: operation.Each(ids, func(id string) types.KeyListEntry {
 		return types.KeyListEntry{KeyId: &id, KeyArn: s.arn(account(c), "key/"+id)}
 	})}, err
@@ -265,7 +265,7 @@ func (s *Service) ListResourceTags(ctx context.Context, c *principal.Caller, in 
 	}
 	name := func(t fsm.Tag) string { return t.Key }
 	operation.SortByKey(tags, name)
-	tags, next, err := page(tags, in.Limit, in.Marker, name)
+	tags, next, err := page(s, tags, in.Limit, in.Marker, name)
 	return &sdk.ListResourceTagsOutput{NextMarker: next, Truncated: next != nil, Tags: operation.Each(tags, func(t fsm.Tag) types.Tag {
 		return types.Tag{TagKey: &t.Key, TagValue: &t.Value}
 	})}, err

@@ -152,17 +152,8 @@ func (s *Service) change(ctx context.Context, c *principal.Caller, id *string, c
 }
 
 // page cuts a listing. Its token is the key of the last row.
-func page[T any](rows []T, limit *int32, marker *string, key func(T) string) (out []T, next *string, err error) {
-	p := operation.Page{Max: 100}
-	if limit != nil {
-		p.Max = int(*limit)
-	}
-	if marker != nil {
-		var ok bool
-		if p.After, ok = operation.After(*marker); !ok {
-			return nil, nil, kmsapi.API().Service.BadPage
-		}
-	}
-	out, next = operation.Cut(p, rows, key)
-	return out, next, nil
+func page[T any](s *Service, rows []T, limit *int32, marker *string, key func(T) string) ([]T, *string, error) {
+	p, err := s.steps.Page(marker, limit, 100)
+	rows, next := operation.Cut(p, rows, key)
+	return rows, next, err
 }

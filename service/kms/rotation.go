@@ -106,7 +106,7 @@ func (s *Service) ListKeyRotations(ctx context.Context, c *principal.Caller, in 
 	if err != nil {
 		return nil, err
 	}
-	rows, next, err := page(x.Versions[1:], in.Limit, in.Marker, func(v fsm.KeyVersion) string { return strconv.Itoa(1e9 + int(v.Number)) })
+	rows, next, err := page(s, x.Versions[1:], in.Limit, in.Marker, func(v fsm.KeyVersion) string { return strconv.Itoa(1e9 + int(v.Number)) })
 	return &sdk.ListKeyRotationsOutput{NextMarker: next, Truncated: next != nil, Rotations: operation.Each(rows, func(v fsm.KeyVersion) types.RotationsListEntry {
 		how := types.RotationTypeAutomatic
 		if slices.Contains(x.OnDemand, v.Number) {

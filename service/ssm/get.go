@@ -69,15 +69,9 @@ const (
 
 // page returns the page of a sorted listing that a request asks for, and the token of the next page.
 func page[T any](s *Service, all []T, most, usual int32, token *string, key func(T) string) ([]T, *string, error) {
-	p := operation.Page{Max: int(usual)}
-	if most > 0 {
-		p.Max = int(most)
-	}
-	if aws.ToString(token) != "" {
-		var ok bool
-		if p.After, ok = operation.After(*token); !ok {
-			return nil, nil, s.steps.Service.BadPage
-		}
+	p, err := s.steps.Page(operation.Optional(aws.ToString(token)), &most, int(usual))
+	if err != nil {
+		return nil, nil, err
 	}
 	all, next := operation.Cut(p, all, key)
 	return all, next, nil
@@ -157,17 +151,9 @@ func (s *Service) DescribeParameters(ctx context.Context, c *principal.Caller, i
 func (s *Service) described(x found) types.ParameterMetadata {
 	v := x.version
 	return types.ParameterMetadata{
-		ARN: s.arn(x.Parameter), AllowedPattern: given(v.AllowedPattern), DataType: &v.DataType, Description: given(v.Description), KeyId: keyOf(v), LastModifiedDate: operation.Time(v.Modified),
+		ARN: s.arn(x.Parameter), AllowedPattern: operation.Optional(v.AllowedPattern), DataType: &v.DataType, Description: operation.Optional(v.Description), KeyId: keyOf(v), LastModifiedDate: operation.Time(v.Modified),
 		LastModifiedUser: &v.ModifiedBy, Name: &x.Name, Policies: []types.ParameterInlinePolicy{}, Tier: types.ParameterTier(v.Tier), Type: types.ParameterType(v.Type), Version: v.Number,
 	}
-}
-
-// given returns a text, nil when it is empty.
-func given(text string) *string {
-	if text == "" {
-		return nil
-	}
-	return &text
 }
 
 // keyOf returns the name of the key that encrypts a version.
@@ -210,7 +196,7 @@ func (s *Service) GetParameterHistory(ctx context.Context, c *principal.Caller, 
 			return nil, err
 		}
 		out.Parameters = append(out.Parameters, types.ParameterHistory{
-			AllowedPattern: given(v.AllowedPattern), DataType: &v.DataType, Description: given(v.Description), KeyId: keyOf(v), Labels: append([]string{}, v.Labels...), LastModifiedDate: operation.Time(v.Modified),
+			AllowedPattern: operation.Optional(v.AllowedPattern), DataType: &v.DataType, Description: operation.Optional(v.Description), KeyId: keyOf(v), Labels: append([]string{}, v.Labels...), LastModifiedDate: operation.Time(v.Modified),
 			LastModifiedUser: &v.ModifiedBy, Name: &x.Name, Policies: []types.ParameterInlinePolicy{}, Tier: types.ParameterTier(v.Tier), Type: types.ParameterType(v.Type), Value: value, Version: v.Number,
 		})
 	}

@@ -85,7 +85,8 @@ func (s *Service) rows(ctx context.Context, c *principal.Caller) (out []taggedRo
 }
 
 // GetResources lists resources that have tags, in order of ARN.
-func (s *Service) GetResources(ctx context.Context, c *principal.Caller, in *sdk.GetResourcesInput) (*sdk.GetResourcesOutput, error) {
+func (s *Service) GetResources(ctx context.Context, c *principal.Caller,
+	in *sdk.GetResourcesInput) (*sdk.GetResourcesOutput, error) {
 	if err := checkGetResources(in); err != nil {
 		return nil, err
 	}
@@ -117,7 +118,8 @@ func checkGetResources(in *sdk.GetResourcesInput) error {
 	switch {
 	case len(in.ResourceARNList) > 0 && (len(in.TagFilters) > 0 || len(in.ResourceTypeFilters) > 0):
 		return invalid("ResourceARNList cannot be specified together with TagFilters or ResourceTypeFilters.")
-	case len(in.ResourceARNList) > 0 && (in.ResourcesPerPage != nil || in.TagsPerPage != nil || aws.ToString(in.PaginationToken) != ""):
+	case len(in.ResourceARNList) > 0 &&
+		(in.ResourcesPerPage != nil || in.TagsPerPage != nil || aws.ToString(in.PaginationToken) != ""):
 		return invalid("ResourceARNList cannot be specified together with ResourcesPerPage, TagsPerPage or PaginationToken.")
 	case len(in.ResourceARNList) > maxNamedARNs:
 		return invalid("ResourceARNList can have at most %d ARNs.", maxNamedARNs)
@@ -160,7 +162,8 @@ func wanted(in *sdk.GetResourcesInput, r taggedRow) bool {
 		return false
 	}
 	service, _, _ := strings.Cut(r.kind, ":")
-	if len(in.ResourceTypeFilters) > 0 && !slices.Contains(in.ResourceTypeFilters, service) && !slices.Contains(in.ResourceTypeFilters, r.kind) {
+	if len(in.ResourceTypeFilters) > 0 && !slices.Contains(in.ResourceTypeFilters, service) &&
+		!slices.Contains(in.ResourceTypeFilters, r.kind) {
 		return false
 	}
 	for _, f := range in.TagFilters {
@@ -184,14 +187,16 @@ func page[T any](items []T, key func(T) string, token *string, limit int) ([]T, 
 }
 
 // GetTagKeys lists the keys of all tags, in order.
-func (s *Service) GetTagKeys(ctx context.Context, c *principal.Caller, in *sdk.GetTagKeysInput) (*sdk.GetTagKeysOutput, error) {
+func (s *Service) GetTagKeys(ctx context.Context, c *principal.Caller,
+	in *sdk.GetTagKeysInput) (*sdk.GetTagKeysOutput, error) {
 	found, err := s.collect(ctx, c, func(tag fsm.Tag) (string, bool) { return tag.Key, true })
 	keys, next := page(found, func(s string) string { return s }, in.PaginationToken, tagPage)
 	return &sdk.GetTagKeysOutput{TagKeys: keys, PaginationToken: next}, err
 }
 
 // GetTagValues lists the values that tags of a key have, in order.
-func (s *Service) GetTagValues(ctx context.Context, c *principal.Caller, in *sdk.GetTagValuesInput) (*sdk.GetTagValuesOutput, error) {
+func (s *Service) GetTagValues(ctx context.Context, c *principal.Caller,
+	in *sdk.GetTagValuesInput) (*sdk.GetTagValuesOutput, error) {
 	found, err := s.collect(ctx, c, func(tag fsm.Tag) (string, bool) { return tag.Value, tag.Key == aws.ToString(in.Key) })
 	values, next := page(found, func(s string) string { return s }, in.PaginationToken, tagPage)
 	return &sdk.GetTagValuesOutput{TagValues: values, PaginationToken: next}, err
@@ -210,11 +215,12 @@ func (s *Service) collect(ctx context.Context, c *principal.Caller, of func(fsm.
 			}
 		}
 	}
-	return slices.AppendSeq([]string{}, slices.Values(slices.Sorted(maps.Keys(found)))), nil
+	return append([]string{}, slices.Sorted(maps.Keys(found))...), nil
 }
 
 // TagResources gives tags to resources. What cannot have them is told for each by itself.
-func (s *Service) TagResources(ctx context.Context, c *principal.Caller, in *sdk.TagResourcesInput) (*sdk.TagResourcesOutput, error) {
+func (s *Service) TagResources(ctx context.Context, c *principal.Caller,
+	in *sdk.TagResourcesInput) (*sdk.TagResourcesOutput, error) {
 	if err := checkTargets(in.ResourceARNList); err != nil {
 		return nil, err
 	}
@@ -230,7 +236,8 @@ func (s *Service) TagResources(ctx context.Context, c *principal.Caller, in *sdk
 }
 
 // UntagResources takes tags from resources.
-func (s *Service) UntagResources(ctx context.Context, c *principal.Caller, in *sdk.UntagResourcesInput) (*sdk.UntagResourcesOutput, error) {
+func (s *Service) UntagResources(ctx context.Context, c *principal.Caller,
+	in *sdk.UntagResourcesInput) (*sdk.UntagResourcesOutput, error) {
 	if err := checkTargets(in.ResourceARNList); err != nil {
 		return nil, err
 	}
@@ -268,10 +275,12 @@ func (s *Service) each(ctx context.Context, c *principal.Caller, arns []string,
 // failure tells of one resource in the words of the service that it belongs to.
 func (s *Service) failure(ctx context.Context, arn string, err error) types.FailureInfo {
 	if refusal := (*protocol.Error)(nil); errors.As(err, &refusal) {
-		return types.FailureInfo{StatusCode: int32(refusal.Status), ErrorCode: types.ErrorCode(refusal.Code), ErrorMessage: &refusal.Message}
+		return types.FailureInfo{StatusCode: int32(refusal.Status), ErrorCode: types.ErrorCode(refusal.Code),
+			ErrorMessage: &refusal.Message}
 	}
 	s.env.Log.ErrorContext(ctx, "tags were not changed", "resource", arn, "err", err)
-	return types.FailureInfo{StatusCode: http.StatusInternalServerError, ErrorCode: types.ErrorCodeInternalServiceException, ErrorMessage: aws.String("Try again.")}
+	return types.FailureInfo{StatusCode: http.StatusInternalServerError, ErrorCode: types.ErrorCodeInternalServiceException,
+		ErrorMessage: aws.String("Try again.")}
 }
 
 // retag passes a change to the service that owns the resource.
