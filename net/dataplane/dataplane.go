@@ -20,7 +20,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
@@ -79,8 +78,8 @@ type Config struct {
 // Dataplane manages the network of one node.
 type Dataplane struct {
 	cfg    Config
-	ns     netns.NsHandle  // where New was called; the tunnels' sockets are in it
-	home   *netlink.Handle // in ns
+	ns     netns.NsHandle // where New was called; the tunnels' sockets are in it
+	home   *rtnetlink     // in ns
 	bridge *bridge
 	ready  chan struct{} // closed once Run runs
 	wake   chan struct{}
@@ -133,7 +132,7 @@ func New(cfg Config) (*Dataplane, error) {
 	if err != nil {
 		return nil, fmt.Errorf("this network namespace: %w", err)
 	}
-	home, err := netlink.NewHandleAt(ns, unix.NETLINK_ROUTE)
+	home, err := openRtnetlink(ns)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("netlink: %w", err), ns.Close())
 	}

@@ -54,7 +54,7 @@ func (s *space) applySixFar(l netlink.Link, address netip.Addr) error {
 }
 
 // hostSix tells whether the host has an IPv6 address with which packets can leave it.
-func hostSix(home *netlink.Handle) (bool, error) {
+func hostSix(home *rtnetlink) (bool, error) {
 	list, err := home.AddrList(nil, netlink.FAMILY_V6)
 	if err != nil {
 		return false, fmt.Errorf("list addresses: %w", err)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
@@ -18,7 +17,7 @@ import (
 // guest is here, they are in a namespace of their own, from which nothing leads anywhere. Dataplane.mu guards it.
 type arrivals struct {
 	ns   netns.NsHandle // made with the first tap
-	nl   *netlink.Handle
+	nl   *rtnetlink
 	taps map[fsm.InterfaceID]*os.File
 }
 
@@ -50,7 +49,7 @@ func (a *arrivals) open(id fsm.InterfaceID, name string, flags uint16) (*os.File
 		if err != nil {
 			return nil, err
 		}
-		if a.nl, err = netlink.NewHandleAt(ns, unix.NETLINK_ROUTE); err != nil {
+		if a.nl, err = openRtnetlink(ns); err != nil {
 			return nil, errors.Join(fmt.Errorf("netlink: %w", err), ns.Close())
 		}
 		a.ns, a.taps = ns, map[fsm.InterfaceID]*os.File{}

@@ -43,7 +43,7 @@ func probe() error {
 	if err := makeTap("tap0", tapFlags); err != nil {
 		return fmt.Errorf("cannot create tap devices (requires the tun module and /dev/net/tun): %w", err)
 	}
-	nl, err := netlink.NewHandleAt(ns, unix.NETLINK_ROUTE)
+	nl, err := openRtnetlink(ns)
 	if err != nil {
 		return fmt.Errorf("netlink: %w", err)
 	}

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
@@ -29,9 +28,9 @@ type space struct {
 	id   fsm.VPCID
 	name string
 	ns   netns.NsHandle
-	nl   *netlink.Handle // in ns
-	home *netlink.Handle // in the daemon's namespace
-	from netns.NsHandle  // the daemon's namespace
+	nl   *rtnetlink     // in ns
+	home *rtnetlink     // in the daemon's namespace
+	from netns.NsHandle // the daemon's namespace
 	fw   *firewall
 	peer func(fsm.VPCID) (*space, error) // finds the namespace of a peered VPC
 	log  *firewall                       // counts the packets for flow logs
@@ -69,7 +68,7 @@ func (d *Dataplane) openNamed(id fsm.VPCID, name string) (*space, error) {
 		return nil, err
 	}
 	s := &space{id: id, name: name, ns: ns, home: d.home, from: d.ns, bridge: d.bridge, arrivals: &d.arrivals, group: d.leaseGroup()}
-	if s.nl, err = netlink.NewHandleAt(ns, unix.NETLINK_ROUTE); err != nil {
+	if s.nl, err = openRtnetlink(ns); err != nil {
 		return nil, errors.Join(fmt.Errorf("netlink: %w", err), ns.Close())
 	}
 	if s.log, err = openFirewall(ns, flowTable); err != nil {

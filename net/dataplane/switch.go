@@ -32,7 +32,7 @@ type bridge struct {
 	ovs.Switch
 	on      func() bool
 	tag     string
-	home    *netlink.Handle // in the host's namespace
+	home    *rtnetlink // in the host's namespace
 	ns      netns.NsHandle
 	used    bool           // the host may have something of it
 	flows   []string       // those that the bridge had last; nil: unknown
@@ -44,7 +44,7 @@ type bridge struct {
 	conntrack vpc.Conntrack
 }
 
-func newBridge(cfg Config, ns netns.NsHandle, home *netlink.Handle) *bridge {
+func newBridge(cfg Config, ns netns.NsHandle, home *rtnetlink) *bridge {
 	return &bridge{Switch: ovs.Switch{Dir: cfg.OpenVSwitch.Dir, Bridge: "hivebr" + cfg.Tag}, on: cfg.OpenVSwitch.On, tag: cfg.Tag, home: home, ns: ns, used: true, zones: map[fsm.VPCID]int{}}
 }
 

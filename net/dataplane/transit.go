@@ -156,7 +156,7 @@ func (d *Dataplane) removeHostWire() error {
 }
 
 // findLink returns a link, or nil if there is none of that name.
-func findLink(nl *netlink.Handle, name string) (netlink.Link, error) {
+func findLink(nl *rtnetlink, name string) (netlink.Link, error) {
 	l, err := nl.LinkByName(name)
 	if errors.As(err, new(netlink.LinkNotFoundError)) {
 		return nil, nil
@@ -168,7 +168,7 @@ func findLink(nl *netlink.Handle, name string) (netlink.Link, error) {
 }
 
 // removeLink removes a link, if it exists.
-func removeLink(nl *netlink.Handle, name string) error {
+func removeLink(nl *rtnetlink, name string) error {
 	l, err := findLink(nl, name)
 	if l == nil {
 		return err
