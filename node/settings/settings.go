@@ -93,6 +93,29 @@ func (s *Cache) ReadFile(self nodedir.Config) {
 	s.fileEpoch = b.Epoch
 }
 
+// OnceCaughtUp delays a worker until the state is as new as the settings that ReadFile found. A new node replays the
+// cluster's history, but has the current keys from its join. A worker that installed the keys of an older state would
+// lock the node out permanently.
+func (s *Cache) OnceCaughtUp(run func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for {
+			changed := s.cfg.Control.Changed(fsm.ClusterTable)
+			var c fsm.Cluster
+			if err := s.cfg.Control.View(func(v *fsm.View) error { c, _ = fsm.TheCluster(v); return nil }); err != nil {
+				return err
+			}
+			if c.Settings.Epoch >= s.fileEpoch {
+				return run(ctx)
+			}
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return nil
+			}
+		}
+	}
+}
+
 // At returns the settings that belong to a view. Load can lag behind the state, and in that moment an
 // upgraded cluster would act on new defaults that its operator has not chosen.
 func (s *Cache) At(v *fsm.View) cluster.Tuning {
