@@ -36,7 +36,7 @@ func (r *rig) placementGroup(name, strategy string) {
 }
 
 func TestInstancesOfASpreadGroupNeverShareANode(t *testing.T) {
-	r, lost := newLossRig(t)
+	r, _ := newLossRig(t)
 	r.placementGroup("apart", fsm.PlaceSpread)
 	ids, err := r.grouped("apart", nil, 5)
 	if err != nil || len(ids) != 2 { // one zone has two nodes
@@ -51,7 +51,7 @@ func TestInstancesOfASpreadGroupNeverShareANode(t *testing.T) {
 
 	// A lost node's instance has nowhere to go, and the reason names the group.
 	r.service.cfg.OtherZones = func() bool { return true }
-	lost = r.service.newFailover() // it copies the configuration
+	lost := r.service.newFailover() // it copies the configuration
 	r.reconcile(lost)
 	at := slices.IndexFunc(ids, func(id string) bool { return r.NodeOf(id) == "n-node1" })
 	r.Kill(0)

@@ -23,7 +23,8 @@ import (
 const DefaultDir = "/var/run/openvswitch"
 
 // ErrAbsent says that the host has no Open vSwitch.
-var ErrAbsent = errors.New("Open vSwitch is not running on this host: install the openvswitch-switch package or start its service")
+var ErrAbsent = errors.New("this host does not run Open vSwitch: " +
+	"install the openvswitch-switch package or start its service")
 
 // Switch is the bridge of one node.
 type Switch struct {

@@ -112,7 +112,7 @@ func (o *Operator) AddAddressPool(ctx context.Context, in admin.AddressPool) (ad
 		return in, err
 	}
 	if r.six.IsValid() && in.Elastic {
-		return in, errors.New("Elastic IP addresses do not support IPv6: add the prefix without --elastic-only")
+		return in, errors.New("an Elastic IP address cannot be IPv6: add the prefix without --elastic-only")
 	}
 	made := fsm.AddressPool{Range: r.String(), Zone: in.Zone, Elastic: in.Elastic, Node: nodeOf(string(in.Node)), Link: in.Interface}
 	if r.six.IsValid() && made.Node != "" {

@@ -8,7 +8,7 @@ import (
 	metadata "github.com/parquet-go/parquet-go/format"
 )
 
-type parquetFile struct{ out *parquet.Writer }
+type parquetFile struct{ out *parquet.GenericWriter[any] }
 
 // NewParquet returns a writer of a Snappy-compressed Parquet file whose schema has the given name.
 func NewParquet(name string, columns []Column) *Writer {
@@ -20,8 +20,8 @@ func NewParquet(name string, columns []Column) *Writer {
 	f := &parquetFile{}
 	w := newWriter(columns, f)
 	// More readers support version 1 of data pages. Without a write buffer, Writer.Len is exact.
-	f.out = parquet.NewWriter(&w.file, parquet.NewSchema(name, root), parquet.Compression(&parquet.Snappy),
-		parquet.DataPageVersion(1), parquet.WriteBufferSize(0))
+	f.out = parquet.NewGenericWriter[any](&w.file, parquet.NewSchema(name, root),
+		parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0))
 	return w
 }
 

@@ -130,7 +130,9 @@ func (b *bench) run(ctx context.Context) error {
 	}
 	begin := time.Now()
 	err = b.tables(ctx)
-	fmt.Fprintf(b.out, "\nThe run took %.0f s.\n", time.Since(begin).Seconds())
+	if os.Getenv(namespaceVariable) == "" { // otherwise the parent process reports it
+		fmt.Fprintf(b.out, "\nThe run took %.0f s.\n", time.Since(begin).Seconds())
+	}
 	if e := os.RemoveAll(dir); err == nil {
 		err = e
 	}

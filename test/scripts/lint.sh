@@ -48,10 +48,10 @@ code() {
   check 'docs/api.md is up to date' go run ./test/apidoc -check
   check 'the web console' node/console/check.sh
   check 'the types of the JavaScript client' test/scripts/matrix.sh javascript
-  # These tags only add tests. The tag of the man pages' command replaces a file.
+  # These tags only add tests. The tag `faults` replaces a file.
   local tests=-tags=system,upgrade,nightly,iommu,clients,matrix
-  check 'go vet' go vet $tests,manual,faults ./...
-  check 'go vet without the manual and the faults' go vet cmd/hive/man_none.go cmd/hive/systemclock.go # for its package, go vet would go through all others again
+  check 'go vet' go vet $tests,faults ./...
+  check 'go vet without fault injection' go vet cmd/hive/systemclock.go # for its package, go vet would go through all others again
   check staticcheck "${tool[@]}" $staticcheck $tests ./...
   check 'staticcheck with fault injection' "${tool[@]}" $staticcheck -tags=faults ./cmd/hive
 }
