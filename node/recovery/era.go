@@ -69,7 +69,7 @@ func Apply(dir nodedir.Dir, node *nodedir.Config, groups []raftnode.Config, log 
 		}
 	}
 	node.Era, node.Seeds = order.Era, order.Seeds
-	return dir.RewriteConfig(func(c *nodedir.Config) { c.Era, c.Seeds = order.Era, order.Seeds })
+	return dir.UpdateConfig(func(c *nodedir.Config) { c.Era, c.Seeds = order.Era, order.Seeds })
 }
 
 // idleListener stands for the connections of a group that does not run.
