@@ -25,10 +25,13 @@ func BenchmarkOneRule(b *testing.B) {
 	if _, _, err := n.Plug(b.Context(), nettest.Guest{Number: 1}.Interface()); err != nil {
 		b.Fatal(err)
 	}
+	// A second dataplane takes over without Run, whose loop would apply the changes before the benchmark does.
 	n.stop()
-	apply := func(look bool) { must(b, inside(ns, func() error { return n.reconcile(look) })) } // its links to the host are closed
-	apply(true)
-	b.Logf("%d flows", len(n.bridge.flows))
+	var d *Dataplane
+	must(b, inside(ns, func() (err error) { d, err = New(n.cfg); return err }))
+	b.Cleanup(func() { must(b, d.close()) })
+	d.run = b.Context()
+	must(b, d.reconcile(true))
 	port := int32(1)
 	for b.Loop() {
 		port++
@@ -37,6 +40,6 @@ func BenchmarkOneRule(b *testing.B) {
 			r.From, r.To = port, port
 			fsm.SecurityGroupRules.Save(d, r.ID, r)
 		})
-		apply(false)
+		must(b, d.reconcile(false))
 	}
 }
