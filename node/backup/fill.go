@@ -37,7 +37,7 @@ func (m *Manager) ServeLostBlobs(w http.ResponseWriter, r *http.Request) {
 	var some []fsm.BlobRef
 	complete := true
 	report := func() error {
-		found, err := store.Presence(r.Context(), some)
+		found, err := awaitPresence(r.Context(), store, some)
 		for i, p := range found {
 			ref := some[i]
 			switch {
@@ -74,6 +74,31 @@ func (m *Manager) ServeLostBlobs(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		m.cfg.Log.Info("cannot send the complete list of lost blobs", "err", err)
+	}
+}
+
+// presenceTimeout is how long a node that has just joined has to start serving its shards.
+const presenceTimeout = 10 * time.Second
+
+type presenceChecker interface {
+	Presence(context.Context, []shard.Ref) ([]shard.Presence, error)
+}
+
+// awaitPresence repeats a presence query while its result depends on a node that does not respond.
+func awaitPresence(ctx context.Context, store presenceChecker, refs []shard.Ref) ([]shard.Presence, error) {
+	limit := time.After(presenceTimeout)
+	for {
+		found, err := store.Presence(ctx, refs)
+		if err != nil || !slices.Contains(found, shard.Away) {
+			return found, err
+		}
+		select {
+		case <-time.After(250 * time.Millisecond):
+		case <-limit:
+			return found, nil
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
 }
 
