@@ -42,6 +42,9 @@ type Cluster struct {
 	ExpectPanics atomic.Bool
 
 	services []func(service.Env) node.Service
+
+	mu    sync.Mutex // guards ended
+	ended bool       // the test is over, so logging to it would panic
 }
 
 // Node is one node, which can be stopped and started again.
@@ -104,6 +107,11 @@ func RestoreAt(t testing.TB, n int, from *archive.Opened, to time.Time) (*Cluste
 func prepare(t testing.TB, n int, services []func(service.Env) node.Service) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, services: services}
+	t.Cleanup(func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.ended = true
+	})
 	base, err := os.MkdirTemp("", "tc") // short, because a socket's path is limited
 	if err != nil {
 		t.Fatal(err)
@@ -336,6 +344,11 @@ type testWriter struct {
 }
 
 func (w testWriter) Write(p []byte) (int, error) {
+	w.cluster.mu.Lock()
+	defer w.cluster.mu.Unlock()
+	if w.cluster.ended { // memberlist's suspicion timers outlive its shutdown
+		return os.Stderr.Write(p)
+	}
 	if bytes.Contains(p, []byte("a worker panicked")) && !w.cluster.ExpectPanics.Load() {
 		w.cluster.t.Errorf("%s has recovered from a panic", w.name)
 	}
