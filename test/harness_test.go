@@ -160,12 +160,7 @@ func hive(t *testing.T, args ...string) (string, error) {
 // contains too.
 func command(t *testing.T, env []string, argv ...string) (string, error) {
 	t.Helper()
-	return commandWithin(t, 6*patience, env, argv...) // the demo alone takes a minute and a half
-}
-
-func commandWithin(t *testing.T, limit time.Duration, env []string, argv ...string) (string, error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	ctx, cancel := context.WithTimeout(t.Context(), 6*patience) // the demo alone takes a minute and a half
 	defer cancel()
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Env = append(cleanEnv(), env...)
@@ -278,9 +273,7 @@ func sh(t *testing.T, dir, script string) string {
 	t.Helper()
 	repo, err := filepath.Abs("..")
 	must(t, err)
-	env := []string{"REPO=" + repo, "HOME=" + os.Getenv("HOME")}
-	const coldBuild = 30 * time.Minute // scripts build releases, possibly with an empty cache
-	out, err := commandWithin(t, coldBuild, env, "bash", "-c", "set -euo pipefail; cd "+dir+"\n"+script)
+	out, err := command(t, []string{"REPO=" + repo, "HOME=" + os.Getenv("HOME")}, "bash", "-c", "set -euo pipefail; cd "+dir+"\n"+script)
 	must(t, err)
 	return out
 }
