@@ -20,11 +20,27 @@ import (
 // uses.
 const consolePool = "198.18.77.0/28"
 
-// TestTheWebConsoleInABrowser uses the web console of a real cluster with Chromium. The flows are in node/console/web/test. They keep pictures
-// of the pages in bin/console, or in $HIVE_SHOTS.
+// outageFlow kills a node, so it runs last.
+const outageFlow = "outage"
+
+// consoleFlows returns the names of the files node/console/web/test/NAME.test.ts, in the order in which they run.
+func consoleFlows(t *testing.T) []string {
+	t.Helper()
+	files, err := filepath.Glob("../node/console/web/test/*.test.ts")
+	must(t, err)
+	var flows []string
+	for _, file := range files {
+		if name := strings.TrimSuffix(filepath.Base(file), ".test.ts"); name != outageFlow {
+			flows = append(flows, name)
+		}
+	}
+	return append(flows, outageFlow)
+}
+
+// TestTheWebConsoleInABrowser uses the web console of a real cluster with Chromium. Each flow is a subtest that can run
+// alone: -run TestTheWebConsoleInABrowser/objects. Screenshots are saved in bin/console, or in $HIVE_SHOTS.
 func TestTheWebConsoleInABrowser(t *testing.T) {
 	t.Parallel()
-	flows := []string{"pages", "objects", "access", "instances", "networks", "outage"}
 	l := newLab(t, 3)
 	l.uefi = l.importImage(t, l.Nodes[0], guest.Tiny(t), "tiny", "uefi")
 	_, err := hive(t, "network", "pool", "add", consolePool, "--hive-dir", l.Nodes[0].Dir)
@@ -40,8 +56,10 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 		must(t, err)
 	}
 	victim := c.Nodes[2]
-	for _, flow := range flows {
+	ran := map[string]bool{}
+	for _, flow := range consoleFlows(t) {
 		t.Run(flow, func(t *testing.T) {
+			ran[flow] = true
 			cmd := exec.CommandContext(t.Context(), "node", "out/"+flow+".test.js")
 			cmd.Dir = "../node/console/web"
 			cmd.Env = append(os.Environ(), "HIVE_CONSOLE=https://"+c.Nodes[0].IP+":9443/", "HIVE_ENDPOINT="+c.Nodes[0].Endpoint(), "AWS_DEFAULT_REGION="+rig.Region,
@@ -55,16 +73,21 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 			t.Logf("%s", out)
 		})
 	}
-	if err := victim.Exited(soon(t)); err == nil || !strings.Contains(err.Error(), "killed") {
-		t.Fatalf("the node that was killed has ended with %v", err)
+	if ran[outageFlow] {
+		if err := victim.Exited(soon(t)); err == nil || !strings.Contains(err.Error(), "killed") {
+			t.Fatalf("the node that was killed has ended with %v", err)
+		}
+		must(t, victim.Start())
+		must(t, c.Ready(soon(t)))
 	}
-	must(t, victim.Start())
-	must(t, c.Ready(soon(t)))
-	l.terminateAll(t)
+	if l.terminateAll(t) == 0 && ran["instances"] {
+		t.Fatal("the browser has launched no instance")
+	}
 }
 
 // terminateAll ends the instances of the lab's account, and waits until nothing of them and their networks is left.
-func (l *lab) terminateAll(t *testing.T) {
+// It returns their number.
+func (l *lab) terminateAll(t *testing.T) int {
 	t.Helper()
 	out, err := l.via(1).DescribeInstances(soon(t), &ec2.DescribeInstancesInput{})
 	must(t, err)
@@ -77,8 +100,8 @@ func (l *lab) terminateAll(t *testing.T) {
 			}
 		}
 	}
-	if len(ids) == 0 {
-		t.Fatal("the browser has launched no instance")
+	if len(ids) > 0 {
+		l.endLast(t, ids...)
 	}
-	l.endLast(t, ids...)
+	return len(ids)
 }

@@ -11,7 +11,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import axe from 'axe-core';
-import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
+import { type Browser, type BrowserContext, chromium, type Locator, type Page, type Route } from 'playwright-core';
 
 export const env = (name: string): string => {
 	const value = process.env[name];
@@ -169,6 +169,87 @@ export async function step(v: Visit, name: string, act: () => Promise<void>): Pr
 		await shot(v, `failed-${name.replace(/\W+/g, '-')}`);
 		throw e;
 	}
+}
+
+// Fields are values for a form, by the exact labels of its fields. A select takes an option's value or label.
+export type Fields = Record<string, string | boolean>;
+
+// fill enters values into the fields within scope, in the given order.
+export async function fill(scope: Locator | Page, fields: Fields): Promise<void> {
+	for (const [label, value] of Object.entries(fields)) {
+		const field = scope.getByLabel(label, { exact: true });
+		if (typeof value === 'boolean') {
+			await field.setChecked(value);
+		} else if (await field.evaluate((e) => e instanceof HTMLSelectElement)) {
+			await field.selectOption(value);
+		} else {
+			await field.fill(value);
+		}
+	}
+}
+
+// Submission describes both attempts at a form. wrong and right are values, or functions that edit the form.
+export interface Submission {
+	// wrong is the input of the first attempt. Leave it out if the form accepts no invalid input, as with a
+	// confirmation: the first attempt then has the right input, and its request is refused.
+	wrong?: Fields | (() => Promise<unknown>);
+	// error is part of the message that the first attempt must show.
+	error?: string | RegExp;
+	// right corrects the input.
+	right?: Fields | (() => Promise<unknown>);
+	// refuse matches the URL of the request to refuse, such as a later step of the form. Without wrong, it defaults to
+	// the first request that changes something.
+	refuse?: RegExp;
+}
+
+const refusal = 'The test refused this request.';
+
+// submit submits the form whose submit button is named action twice. The first attempt must show an error and keep the
+// input. The second must succeed. A form in an open dialog takes precedence over those of the page.
+//
+//   await submit(v, 'Create', { wrong: { Name: 'a b' }, error: /invalid/, right: { Name: 'ab' } });
+//   await submit(v, 'Delete');
+export async function submit(v: Visit, action: string, { wrong, error, right, refuse }: Submission = {}): Promise<void> {
+	const { page } = v;
+	const button = page.locator('button[type=submit]', { has: page.getByText(action, { exact: true }) });
+	const form = page.locator('dialog[open] form, body:not(:has(dialog[open])) form').filter({ has: button }).last();
+	const enter = (input: Submission['right'] = {}) => (typeof input === 'function' ? input() : fill(form, input));
+	const values = () =>
+		form.evaluate((f) => [
+			...[...f.querySelectorAll('input')].map((e) => (e.type === 'checkbox' ? e.checked : e.value)),
+			...[...f.querySelectorAll('select'), ...f.querySelectorAll('textarea')].map((e) => e.value),
+		]);
+	const refuser = (route: Route) => {
+		const url = route.request().url();
+		const reads = route.request().method() === 'GET' || /\/(Describe|Get|List|Head|Lookup)\w*$|\/-\/policy$/.test(url);
+		return (refuse ? refuse.test(url) : !reads)
+			? route.fulfill({ headers: { 'Hive-Status': '503' }, json: { Code: 'ServiceUnavailable', Message: refusal } })
+			: route.fallback();
+	};
+	const refusing = !wrong || refuse !== undefined;
+
+	await enter(wrong ?? right);
+	const entered = await values();
+	const invalid = await form.evaluate((f) => f.querySelector('input:invalid, select:invalid, textarea:invalid')?.outerHTML);
+	assert.equal(invalid, undefined, 'the browser would not submit this input');
+	if (refusing) {
+		await page.route(/\/-\//, refuser);
+	}
+	await form.locator(button).click();
+	const shown = await form.locator('> [role=alert]').last().innerText();
+	if (refusing) {
+		await page.unroute(/\/-\//, refuser);
+	}
+	const expected = error ?? (refusing ? refusal : /\w/);
+	assert(typeof expected === 'string' ? shown.includes(expected) : expected.test(shown), `not ${expected}: ${shown}`);
+	assert.deepEqual(await values(), entered, 'the form lost its input');
+
+	await enter(wrong && right);
+	const element = await form.elementHandle();
+	await form.locator(button).click();
+	await page.waitForFunction((f) => !f?.isConnected || !f.querySelector('[aria-busy]'), element);
+	const left = await element?.evaluate((f) => f.isConnected && f.querySelector(':scope > [role=alert]')?.textContent);
+	assert(!left, `the retry failed: ${left}`);
 }
 
 // flow runs a whole test file: it signs in, and closes the browser at the end.
