@@ -41,7 +41,7 @@ var Catalogue = []Metric{
 
 	{"hive_disks", Gauge, "", "Object storage disks on this node."},
 	{"hive_disks_lost", Gauge, "", "Object storage disks that are out of service."},
-	{"hive_disk_total_bytes", Gauge, "", "Total file system size of the object storage disks."},
+	{"hive_disk_total_bytes", Gauge, "", "Used and available space of the object storage disks."},
 	{"hive_disk_free_bytes", Gauge, "", "Free bytes on the object storage disks."},
 	{"hive_disk_reserve_bytes", Gauge, "", "Reserved free bytes that objects and volumes cannot use."},
 	{"hive_disk_refuses_writes", Gauge, "", "1 if the node rejects object writes because its disks are full, failing or not responding."},

@@ -77,8 +77,17 @@ func (OS) Space(dir string) (Space, error) {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return Space{}, fmt.Errorf("statfs %s: %w", dir, err)
 	}
-	id := uint64(uint32(st.Fsid.Val[0]))<<32 | uint64(uint32(st.Fsid.Val[1]))
-	return Space{Total: int64(st.Blocks) * st.Bsize, Free: int64(st.Bavail) * st.Bsize, ID: id}, nil
+	return SpaceOf(st), nil
+}
+
+// SpaceOf converts the result of statfs(2). Like the percentage of df(1), it leaves out the blocks that the file system
+// reserves for root, which are neither used nor available.
+func SpaceOf(st unix.Statfs_t) Space {
+	return Space{
+		Total: int64(st.Blocks-st.Bfree+st.Bavail) * st.Bsize,
+		Free:  int64(st.Bavail) * st.Bsize,
+		ID:    uint64(uint32(st.Fsid.Val[0]))<<32 | uint64(uint32(st.Fsid.Val[1])),
+	}
 }
 
 // osFile is an open file of the operating system.

@@ -54,7 +54,7 @@ type File interface {
 
 // Space is in bytes.
 type Space struct {
-	Total int64
+	Total int64  // used and free
 	Free  int64  // available to this process
 	ID    uint64 // of the file system on this host; 0 if unknown
 }
