@@ -30,9 +30,15 @@ export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, deps: unkn
 		const control = new AbortController();
 		running.current = control;
 		set((s) => ({ ...s, loading: true }));
+		const settle = (next: Parameters<typeof set>[0]) => {
+			if (!control.signal.aborted) {
+				running.current = undefined;
+				set(next);
+			}
+		};
 		latest.current(control.signal).then(
-			(data) => !control.signal.aborted && set({ data, loading: false }),
-			(error) => !control.signal.aborted && set((s) => ({ ...s, error, loading: false })),
+			(data) => settle({ data, loading: false }),
+			(error) => settle((s) => ({ ...s, error, loading: false })),
 		);
 	}, []);
 
@@ -46,7 +52,8 @@ export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, deps: unkn
 		if (!options.every) {
 			return;
 		}
-		const tick = setInterval(() => !document.hidden && reload(), options.every);
+		// A poll never cancels a request, or a response that takes longer than the interval would never be shown.
+		const tick = setInterval(() => !document.hidden && !running.current && reload(), options.every);
 		return () => clearInterval(tick);
 	}, [options.every, reload]);
 
