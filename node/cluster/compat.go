@@ -79,6 +79,9 @@ func (r *Registry) KeepFirstDefaults(ctx context.Context) error {
 
 // checkReadable refuses settings that a member of an older version does not know, because it would stop at them.
 func (t Tuning) checkReadable(v *fsm.View) error {
+	if t.EndpointHost() != "" && !fsm.LevelReached(v, 3) {
+		return fmt.Errorf("%w: upgrade all nodes before you set the endpoint", fsm.ErrNewer)
+	}
 	first := Tuning{
 		Throttle: t.Throttle, AuditDays: t.AuditDays, AuditKeep: t.AuditKeep, NATSURL: t.NATSURL, Issuer: t.Issuer,
 	}

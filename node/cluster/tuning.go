@@ -27,6 +27,10 @@ type Tuning struct {
 	// default.
 	AuditDays int   `json:"audit_days,omitempty"`
 	AuditKeep int64 `json:"audit_keep,omitempty"`
+	// EndpointName is the cluster's DNS name, in lower case and without a trailing dot.
+	EndpointName string `json:"endpoint_name,omitempty"`
+	// EndpointAddress is the floating IPv4 address of the API, the console and the name server.
+	EndpointAddress netip.Addr `json:"endpoint_address,omitzero"`
 	// NATSURL is an external NATS that receives the events instead of the cluster's own.
 	NATSURL string `json:"nats_url,omitempty"`
 	// Issuer is the URL, https://HOST, by which external verifiers of accounts' identity tokens reach the AWS port.
@@ -107,6 +111,7 @@ func (t Tuning) Limit(service, op string) (Rate, bool) {
 // Settings returns all settings with their keys and values. "" means the default.
 func (t Tuning) Settings() [][2]string {
 	out := [][2]string{{"audit.days", number(int64(t.AuditDays))}, {"audit.keep", number(t.AuditKeep)},
+		{KeyEndpointAddress, addressText(t.EndpointAddress)}, {KeyEndpointName, t.EndpointName},
 		{"instances.cpu-baseline", t.CPUBaseline}, {"instances.lease", duration(t.Lease)},
 		{"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)}, {"nats.url", t.NATSURL},
 		{"network.driver", driver(t.Switched)}, {"network.encrypted", yes(t.Encrypted)}, {"network.reachable", ranges(t.Reachable)}, {"placement.replace-after", patience(t.PlacesAfter)},
@@ -192,6 +197,10 @@ func (t *Tuning) Set(key, value string) error {
 			return bad("a number of events from 1 to 10000000")
 		}
 		t.AuditKeep = n
+	case KeyEndpointAddress:
+		return t.setEndpointAddress(value, bad)
+	case KeyEndpointName:
+		return t.setEndpointName(value, bad)
 	case "instances.cpu-baseline":
 		if !slices.Contains([]string{"", "host", "x86-64-v2", "x86-64-v3", "x86-64-v4"}, value) {
 			return bad("host, x86-64-v2, x86-64-v3 or x86-64-v4")
@@ -300,7 +309,8 @@ func (t *Tuning) Set(key, value string) error {
 			t.ReplaceAfter = 0
 		}
 	default:
-		return fmt.Errorf("%w: unknown setting %q: expected one of audit.days, audit.keep, instances.cpu-baseline, "+
+		return fmt.Errorf("%w: unknown setting %q: expected one of audit.days, audit.keep, "+
+			"endpoint.address, endpoint.name, instances.cpu-baseline, "+
 			"instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, "+
 			"network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, "+
 			"traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)
