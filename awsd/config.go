@@ -76,6 +76,8 @@ type Config struct {
 	Ready func() error
 	// Metrics serves the node's metrics to whoever has the token. It is optional.
 	Metrics http.Handler
+	// Login serves `hive login`, unsigned, at /-/login and below. It is optional.
+	Login http.Handler
 	// Answered is called for each request after its answer. It must return quickly and not keep the request. It is optional.
 	Answered func(*metrics.Request)
 	// Traces records where requests spend their time. It is optional.

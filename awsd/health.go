@@ -12,6 +12,7 @@ const (
 	pathReady  = "/-/ready"   // and requests can be answered
 
 	pathMetrics = "/-/metrics" // for Prometheus; Config.Metrics asks for a token
+	pathLogin   = "/-/login"   // for `hive login`
 )
 
 // servePage answers a request for one of the server's own pages. It returns false if the request is for a service.
@@ -27,6 +28,8 @@ func (f *front) servePage(w http.ResponseWriter, r *http.Request) bool {
 		f.answerHealth(w, r)
 	case r.URL.Path == pathMetrics && f.Metrics != nil:
 		f.Metrics.ServeHTTP(w, r)
+	case strings.HasPrefix(r.URL.Path, pathLogin) && f.Login != nil:
+		f.Login.ServeHTTP(w, r)
 	default:
 		return false
 	}

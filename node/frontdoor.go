@@ -38,6 +38,7 @@ func (n *Node) frontDoor(services []awsd.Service, logs protocol.AccessLog) *awsd
 	}
 	return awsd.New(awsd.Config{
 		Region: n.cfg.Region, Keys: who.keys, Authorizer: who.authorizer, Used: who.uses.Note,
+		Login: http.HandlerFunc(n.serveLogin),
 		Pages: n.box, Clock: n.clock.Now, Log: n.log, Drain: drainTime, Audit: n.trail.Begin, Limits: n.limits,
 		Ready: n.ready, Metrics: http.HandlerFunc(n.serveMetrics), Answered: n.metrics.ObserveRequest, Traces: n.traces,
 		Issuers: &idtoken.Issuers{Group: leaseReads{n.control}, Clock: n.clock.Now, Log: n.log},

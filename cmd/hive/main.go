@@ -91,6 +91,7 @@ Every command accepts --help and --output json.`,
 			replicationCommand(), replicationTargetCommand(), notificationTargetCommand(),
 			networkCommand(),
 			accountCommand(), awsCommand(), consoleCommand(), auditCommand(), keyCommand(), kmsCommand(),
+			loginCommand(),
 			completionCommand(), versionCommand(), manualCommand(), execGuestCommand(), keepLeasesCommand(),
 		},
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"github.com/aws/smithy-go"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
@@ -37,6 +38,7 @@ type Config struct {
 	AccessKey string
 	SecretKey string
 	Token     string // session token
+	Process   string // a profile's credential_process, which is used if there is no AccessKey
 	CAFile    string // PEM; "" means the host's trusted CAs
 	Socket    string // of a node's daemon; requests are unsigned and have the root user's rights
 }
@@ -94,6 +96,10 @@ func (c *Client) For(service string) aws.Config {
 	cfg := aws.Config{
 		BaseEndpoint: &c.cfg.Endpoint, Region: c.cfg.Region, HTTPClient: c.HTTP(time.Minute), Retryer: c.retryer,
 		Credentials: credentials.NewStaticCredentialsProvider(c.cfg.AccessKey, c.cfg.SecretKey, c.cfg.Token),
+	}
+	if c.cfg.AccessKey == "" && c.cfg.Process != "" {
+		cfg.Credentials = aws.NewCredentialsCache(processcreds.NewProvider(c.cfg.Process),
+			func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = time.Minute })
 	}
 	if c.cfg.Socket != "" {
 		cfg.BaseEndpoint, cfg.Credentials = new(c.cfg.Endpoint+"/"+service+"/"), aws.AnonymousCredentials{}

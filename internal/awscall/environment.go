@@ -1,16 +1,11 @@
 package awscall
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
-	"strings"
 
-	"hive/internal/textfile"
+	"hive/internal/awsprofile"
 )
 
 // ErrNoKeys means that the environment has no AWS keys.
@@ -33,57 +28,20 @@ func FromEnvironment(getenv func(string) string, home string) (Config, error) {
 	case profile == "":
 		return cfg, ErrNoKeys
 	}
-	file := cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(home, ".aws", "credentials"))
-	keys, err := section(file, profile)
+	shared := awsprofile.Locate(profile, getenv, home)
+	settings, err := shared.Read()
 	if err != nil {
 		return cfg, err
 	}
-	settings, err := section(cmp.Or(getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config")), "profile "+profile, profile)
-	if err != nil {
-		return cfg, err
-	}
-	find := func(name string) string { return cmp.Or(keys[name], settings[name]) }
 	if !own {
-		cfg.AccessKey, cfg.SecretKey, cfg.Token = find("aws_access_key_id"), find("aws_secret_access_key"), find("aws_session_token")
+		cfg.AccessKey, cfg.SecretKey = settings["aws_access_key_id"], settings["aws_secret_access_key"]
+		cfg.Token, cfg.Process = settings["aws_session_token"], settings["credential_process"]
 	}
-	cfg.Region, cfg.Endpoint = cmp.Or(cfg.Region, find("region")), cmp.Or(cfg.Endpoint, find("endpoint_url"))
-	cfg.CAFile = cmp.Or(cfg.CAFile, find("ca_bundle"))
-	if cfg.AccessKey == "" || cfg.SecretKey == "" {
-		return cfg, fmt.Errorf("the profile %q has no aws_access_key_id and aws_secret_access_key in %s", profile, file)
+	cfg.Region, cfg.Endpoint = cmp.Or(cfg.Region, settings["region"]), cmp.Or(cfg.Endpoint, settings["endpoint_url"])
+	cfg.CAFile = cmp.Or(cfg.CAFile, settings["ca_bundle"])
+	if (cfg.AccessKey == "" || cfg.SecretKey == "") && cfg.Process == "" {
+		return cfg, fmt.Errorf("the profile %q has no aws_access_key_id and aws_secret_access_key in %s",
+			profile, shared.CredentialsFile)
 	}
 	return cfg, nil
-}
-
-// section returns the settings of an INI file below the first of the named headings that it has. A missing file has
-// none.
-func section(file string, names ...string) (map[string]string, error) {
-	content, err := textfile.Read(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	all, heading := map[string]map[string]string{}, ""
-	lines := bufio.NewScanner(bytes.NewReader(content))
-	for lines.Scan() {
-		text := strings.TrimSpace(lines.Text())
-		switch {
-		case text == "" || text[0] == '#' || text[0] == ';':
-		case text[0] == '[' && text[len(text)-1] == ']':
-			heading = strings.Join(strings.Fields(text[1:len(text)-1]), " ")
-			if all[heading] == nil {
-				all[heading] = map[string]string{}
-			}
-		case all[heading] != nil:
-			name, value, _ := strings.Cut(text, "=")
-			all[heading][strings.TrimSpace(name)] = strings.TrimSpace(value)
-		}
-	}
-	for _, name := range names {
-		if s := all[name]; s != nil {
-			return s, lines.Err()
-		}
-	}
-	return nil, lines.Err()
 }
