@@ -35,6 +35,9 @@ type conversation struct {
 	conn net.Conn
 	hold time.Duration // 0: the peer wants no signs of life
 	sent map[netip.Prefix]uint32
+	// resend is set by a route refresh. The peer keeps its routes meanwhile (RFC 2918), so sent still tells which
+	// ones to withdraw.
+	resend bool
 }
 
 // family returns the kind of routes that the peer gets.
@@ -169,7 +172,7 @@ func (c *conversation) announce(ctx context.Context) error {
 			}
 			return err
 		case <-again:
-			c.sent = nil
+			c.resend = true
 		case <-alive:
 			if err := c.send(bgp.NewBGPKeepAliveMessage()); err != nil {
 				return err
@@ -262,7 +265,7 @@ func (c *conversation) update(routes map[netip.Prefix]uint32) error {
 	}
 	fresh := map[uint32][]netip.Prefix{} // by metric, because a message has one for all its routes
 	for p, metric := range routes {
-		if had, known := c.sent[p]; !known || had != metric {
+		if had, known := c.sent[p]; c.resend || !known || had != metric {
 			fresh[metric] = append(fresh[metric], p)
 		}
 	}
@@ -283,7 +286,7 @@ func (c *conversation) update(routes map[netip.Prefix]uint32) error {
 			return err
 		}
 	}
-	c.sent = maps.Clone(routes)
+	c.sent, c.resend = maps.Clone(routes), false
 	c.speaker.announced(c.state, len(routes))
 	return nil
 }

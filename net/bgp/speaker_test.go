@@ -272,3 +272,26 @@ func TestASessionThatDoesNotComeUpSaysWhy(t *testing.T) {
 		stop()
 	})
 }
+
+func TestARouteRefreshLosesNoWithdrawal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const announced = "+203.0.113.5/32 via 192.0.2.11 path [64512]"
+		r := &router{t, 65001, make(chan net.Conn, 1)}
+		s, _, stop := speak(t, r, Peer{Address: netip.MustParseAddr("192.0.2.1"), ASN: r.asn, Own: 64512})
+		defer stop()
+		s.Announce(nil)
+		c, _ := r.accept()
+		defer c.Close()
+		r.confirm(c, bgp.NewBGPKeepAliveMessage())
+		r.wants(c, "complete")
+		for i := 0; i < 40 && !t.Failed(); i++ { // the session picks one of two pending events at random
+			s.Announce(prefixes("203.0.113.5/32"))
+			synctest.Wait() // the session is blocked in its write
+			r.send(c, bgp.NewBGPRouteRefreshMessage(bgp.AFI_IP, 0, bgp.SAFI_UNICAST))
+			s.Announce(nil)
+			synctest.Wait()
+			r.wants(c, announced, "-203.0.113.5/32")
+			synctest.Wait()
+		}
+	})
+}
