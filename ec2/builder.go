@@ -118,8 +118,8 @@ func (s *Service) PrepareSnapshot(
 func (s *Service) snapshotFactory(v *fsm.View, keys *keyUser) base.SnapshotFactory {
 	return func(spec base.SnapshotSpec) (*fsm.CreateSnapshot, error) {
 		cmd, err := s.newBuilder(keys.account, spec.Description, spec.Size, spec.Parent)
-		if err != nil {
-			return nil, err
+		if err != nil || spec.Public {
+			return cmd, err
 		}
 		return cmd, s.encrypt(v, keys, cmd.Builder, keyWish{encrypted: spec.Encrypted, key: spec.Key})
 	}

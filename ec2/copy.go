@@ -106,7 +106,7 @@ func (s *Service) CopyImage(ctx context.Context, c *principal.Caller, in *sdk.Co
 	if err != nil {
 		return nil, err
 	}
-	for _, err := range []error{checkImageName(in.Name), s.checkRegion(in.SourceRegion), base.CheckDescription(in.Description), keyWishOf(in.Encrypted, in.KmsKeyId).check()} {
+	for _, err := range []error{base.CheckImageName(in.Name), s.checkRegion(in.SourceRegion), base.CheckDescription(in.Description), keyWishOf(in.Encrypted, in.KmsKeyId).check()} {
 		if err != nil {
 			return nil, err
 		}

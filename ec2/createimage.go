@@ -24,7 +24,7 @@ func (s *Service) CreateImage(ctx context.Context, c *principal.Caller, in *ec2.
 	if err != nil {
 		return nil, err
 	}
-	if err := checkImageName(in.Name); err != nil {
+	if err := base.CheckImageName(in.Name); err != nil {
 		return nil, err
 	}
 	if err := constants.Supports(in, "InstanceId", "Name", "Description", "NoReboot", "TagSpecifications"); err != nil {
@@ -74,7 +74,7 @@ func (s *Service) CreateImage(ctx context.Context, c *principal.Caller, in *ec2.
 		})
 	}
 	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		return &fsm.RegisterImage{Image: image, Tags: tags[types.ResourceTypeImage]}, errImageName(v, image.Account, image.Name)
+		return &fsm.RegisterImage{Image: image, Tags: tags[types.ResourceTypeImage]}, base.CheckImageNameFree(v, image.Account, image.Name)
 	}, fsm.ErrExists)
 	if err != nil {
 		return nil, errors.Join(err, s.dropMappings(ctx, image))
@@ -111,7 +111,7 @@ func (s *Service) imageOfInstance(ctx context.Context, c *principal.Caller, id f
 			Account: base.Account(c), Name: name, Arch: i.Arch, BootMode: i.BootMode, RootDevice: i.RootDevice, Source: id, TokensOnly: from.TokensOnly,
 			NoENA: from.NoENA, TPM: i.TPM,
 		}
-		return errImageName(v, image.Account, name)
+		return base.CheckImageNameFree(v, image.Account, name)
 	})
 	if err == nil {
 		image.Variables, err = s.variablesForImage(ctx, i)

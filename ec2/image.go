@@ -3,7 +3,6 @@ package ec2
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -23,7 +22,7 @@ type imageRow struct {
 	protection string
 	copied     string           // the region of the original of a copy
 	encrypted  []fsm.SnapshotID // the image's snapshots that are encrypted
-	alias      string           // "amazon" for an image that the operator has put under one of Amazon's public names
+	owners     imageOwners
 }
 
 // encryptedOf returns the snapshots of an image that are encrypted.
@@ -35,9 +34,6 @@ func encryptedOf(v *fsm.View, image fsm.Image) (out []fsm.SnapshotID) {
 	}
 	return out
 }
-
-// amazon is the alias of the owner of Amazon's images, which most configurations look for.
-const amazon = "amazon"
 
 // stateOfImage follows from the image's snapshots: one that is still being made makes it pending, one in error failed.
 func stateOfImage(v *fsm.View, image fsm.Image) types.ImageState {
@@ -74,7 +70,7 @@ func (r imageRow) imds() string {
 	return ""
 }
 
-func (r imageRow) location() string { return string(r.Account) + "/" + r.Name }
+func (r imageRow) location() string { return r.OwnerID() + "/" + r.Name }
 
 var imageFilters = operation.Filters[imageRow]{
 	Names: map[string]func(imageRow) []string{
@@ -107,8 +103,8 @@ var imageFilters = operation.Filters[imageRow]{
 		"kernel-id":                        func(imageRow) []string { return nil },
 		"manifest-location":                func(r imageRow) []string { return base.One(r.location()) },
 		"name":                             func(r imageRow) []string { return base.One(r.Name) },
-		"owner-alias":                      func(r imageRow) []string { return base.One(r.alias) },
-		"owner-id":                         func(r imageRow) []string { return base.One(r.Account) },
+		"owner-alias":                      func(r imageRow) []string { return base.One(r.owners.alias) },
+		"owner-id":                         func(r imageRow) []string { return r.owners.ids },
 		"platform":                         func(imageRow) []string { return nil },
 		"product-code":                     func(imageRow) []string { return nil },
 		"product-code.type":                func(imageRow) []string { return nil },
@@ -141,7 +137,7 @@ func (s *Service) DescribeImages(ctx context.Context, c *principal.Caller, in *e
 				s.addUse(&rows[i])
 			}
 			return slices.DeleteFunc(rows, func(r imageRow) bool {
-				return !ownedBy(c, r, in.Owners) || !executableBy(c, r.Image, in.ExecutableUsers) || len(in.ImageIds) == 0 && s.leftOut(c, r.Image, in)
+				return !r.owners.match(c, in.Owners) || !executableBy(c, r.Image, in.ExecutableUsers) || len(in.ImageIds) == 0 && s.leftOut(c, r.Image, in)
 			}), err
 		},
 	})
@@ -153,9 +149,9 @@ func imageRows(v *fsm.View, who fsm.AccountID, ids []string) ([]imageRow, error)
 	launchable := slices.AppendSeq([]fsm.ImageID(nil), fsm.Images.KeysBy(v, fsm.ByLauncher, string(who)))
 	launchable = slices.AppendSeq(launchable, fsm.Images.KeysBy(v, fsm.ByLauncher, fsm.LaunchedByAll))
 	slices.Sort(launchable)
-	aliases := map[fsm.ImageID]string{}
+	aliases := map[fsm.ImageID][]string{}
 	for _, x := range fsm.ImageAliases.Scan(v, fsm.PublicPath) {
-		aliases[x.Image] = amazon
+		aliases[x.Image] = append(aliases[x.Image], x.Name)
 	}
 	var out []imageRow
 	for _, id := range slices.Compact(launchable) {
@@ -163,7 +159,10 @@ func imageRows(v *fsm.View, who fsm.AccountID, ids []string) ([]imageRow, error)
 			continue
 		}
 		x, _ := fsm.Images.Get(v, id)
-		out = append(out, imageRow{Image: x, state: stateOfImage(v, x), tags: fsm.TagsBy(v, who, string(id)), encrypted: encryptedOf(v, x), alias: aliases[id]})
+		out = append(out, imageRow{
+			Image: x, state: stateOfImage(v, x), tags: fsm.TagsBy(v, who, string(id)), encrypted: encryptedOf(v, x),
+			owners: ownersOf(x, aliases[id]),
+		})
 	}
 	var unknown []string
 	for _, id := range ids {
@@ -175,12 +174,6 @@ func imageRows(v *fsm.View, who fsm.AccountID, ids []string) ([]imageRow, error)
 		return nil, base.NotFound(unknown...)
 	}
 	return out, nil
-}
-
-// ownedBy tells whether the Owners of a request, ids of accounts, self or an alias of Amazon's, name an image's owner.
-func ownedBy(c *principal.Caller, r imageRow, owners []string) bool {
-	return len(owners) == 0 || slices.Contains(owners, string(r.Account)) || slices.Contains(owners, "self") && string(r.Account) == c.Account ||
-		r.alias != "" && slices.Contains(owners, r.alias)
 }
 
 // executableBy tells whether an image was shared with one of the ExecutableUsers of a request: ids of accounts, self, all.
@@ -196,7 +189,7 @@ func executableBy(c *principal.Caller, x fsm.Image, users []string) bool {
 // imageOut is an image as EC2 tells of it.
 func imageOut(r imageRow) types.Image {
 	out := types.Image{
-		ImageId: aws.String(string(r.ID)), ImageLocation: aws.String(r.location()), Name: aws.String(r.Name), OwnerId: aws.String(string(r.Account)),
+		ImageId: aws.String(string(r.ID)), ImageLocation: aws.String(r.location()), Name: aws.String(r.Name), OwnerId: aws.String(r.OwnerID()),
 		State: r.state, Public: aws.Bool(r.Public), Architecture: types.ArchitectureValues(r.Arch), ImageType: types.ImageTypeValuesMachine,
 		CreationDate: aws.String(base.Time(r.Created).Format("2006-01-02T15:04:05.000Z")), EnaSupport: aws.Bool(!r.NoENA), Hypervisor: types.HypervisorTypeXen, SriovNetSupport: aws.String("simple"),
 		RootDeviceName: aws.String(r.RootDevice), RootDeviceType: types.DeviceTypeEbs, VirtualizationType: types.VirtualizationTypeHvm,
@@ -207,8 +200,8 @@ func imageOut(r imageRow) types.Image {
 	if r.Description != "" {
 		out.Description = aws.String(r.Description)
 	}
-	if r.alias != "" {
-		out.ImageOwnerAlias = &r.alias
+	if r.owners.alias != "" {
+		out.ImageOwnerAlias = &r.owners.alias
 	}
 	if r.Deprecated != 0 {
 		out.DeprecationTime = aws.String(base.Time(r.Deprecated).Format("2006-01-02T15:04:05.000Z"))
@@ -240,33 +233,6 @@ func mappingOut(m fsm.BlockMapping, encrypted bool) types.BlockDeviceMapping {
 		d.SnapshotId = aws.String(string(m.Snapshot))
 	}
 	return types.BlockDeviceMapping{DeviceName: aws.String(m.Device), Ebs: d}
-}
-
-// Limits of an image's name. Source: RegisterImage, Amazon EC2 API Reference.
-const (
-	minImageName = 3
-	maxImageName = 128
-)
-
-func checkImageName(name *string) error {
-	n := aws.ToString(name)
-	switch {
-	case n == "":
-		return base.Missing("Name")
-	case len(n) < minImageName || len(n) > maxImageName || strings.ContainsFunc(n, func(r rune) bool {
-		return (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && !strings.ContainsRune("()[] ./-'@_", r)
-	}):
-		return base.Bad("InvalidAMIName.Malformed", "AMI names must be between %d and %d characters long, and may contain letters, numbers, '(', ')', '[', ']', ' ', '.', '/', '-', ''', '@' and '_'",
-			minImageName, maxImageName)
-	}
-	return nil
-}
-
-func errImageName(v *fsm.View, owner fsm.AccountID, name string) error {
-	if x, ok := fsm.ImageNamed(v, owner, name); ok {
-		return base.Bad("InvalidAMIName.Duplicate", "AMI name %s is already in use by AMI %s", name, x.ID)
-	}
-	return nil
 }
 
 // DeregisterImage removes an image. Its snapshots stay, unless they are to go with it; its instances stay in any case.

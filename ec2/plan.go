@@ -405,8 +405,9 @@ func (s *Service) addInstance(cmd *fsm.LaunchInstances, l *launch, a assembly, n
 	subnet := a.site.subnets[node.Zone]
 	i := fsm.Instance{
 		ID: fsm.InstanceID(id), Account: base.Account(l.caller), LaunchIndex: n, Image: a.image.ID, Type: l.typ.Name,
-		VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: a.image.Arch, BootMode: a.image.BootMode, RootDevice: a.image.RootDevice,
-		TPM: a.image.TPM, SecureBoot: a.image.Variables != nil, GPUs: l.typ.GPUs, CPU: l.processors,
+		VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: a.image.Arch, BootMode: a.image.BootMode,
+		RootDevice: blockdevice.RootDevice(a.image, l.devices),
+		TPM:        a.image.TPM, SecureBoot: a.image.Variables != nil, GPUs: l.typ.GPUs, CPU: l.processors,
 		Zone: node.Zone, Node: node.ID, VPC: a.site.vpc, Subnet: subnet.ID, Interface: nic.ID, Address: a.addresses[n],
 		KeyName: a.key.Name, PublicKey: a.key.PublicKey, UserData: l.userData, Metadata: a.metadata,
 		OnShutdown: l.onShutdown, Launched: now, Created: now, Changed: now, Protected: l.protected, Unstopped: l.unstopped, Detailed: l.detailed, StaysDown: l.staysDown, Standard: a.standard,

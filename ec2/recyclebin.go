@@ -131,7 +131,7 @@ func errUnrestorable(v *fsm.View, x fsm.Recycled, err error) error {
 	case !errors.As(err, &refused):
 		return err
 	case errors.Is(err, fsm.ErrExists):
-		return errImageName(v, x.Account, x.Image.Name)
+		return base.CheckImageNameFree(v, x.Account, x.Image.Name)
 	case fsm.RecycleBin.Has(v, refused.ID):
 		return base.Bad("IncorrectState", "The snapshot %s of the image %s is in the Recycle Bin. Restore it first.", refused.ID, x.ID)
 	}

@@ -45,7 +45,7 @@ func (s *Service) RegisterImage(ctx context.Context, c *principal.Caller, in *ec
 	}
 	image.ID, image.Created = fsm.ImageID(id), s.Now()
 	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		if err := errImageName(v, image.Account, image.Name); err != nil {
+		if err := base.CheckImageNameFree(v, image.Account, image.Name); err != nil {
 			return nil, err
 		}
 		filled := image
@@ -71,7 +71,7 @@ func (s *Service) RegisterImage(ctx context.Context, c *principal.Caller, in *ec
 // imageAsked is what a registration says of the image besides its devices.
 func imageAsked(c *principal.Caller, in *ec2.RegisterImageInput) (fsm.Image, error) {
 	var image fsm.Image
-	if err := checkImageName(in.Name); err != nil {
+	if err := base.CheckImageName(in.Name); err != nil {
 		return image, err
 	}
 	if err := constants.Supports(in, "Name", "Description", "Architecture", "BootMode", "BlockDeviceMappings", "RootDeviceName", "VirtualizationType",

@@ -44,11 +44,12 @@ type Image struct {
 	Deprecated  int64          `cbor:"16,keyasint,omitempty"` // Unix ms from which listings of other accounts leave it out; 0: never
 	Disabled    bool           `cbor:"17,keyasint,omitempty"` // nobody may launch it
 	// Protection is how it is protected against DeregisterImage, in EC2's words. "" is no protection, once ProtectedUntil has passed.
-	Protection     string  `cbor:"18,keyasint,omitempty"`
-	ProtectedUntil int64   `cbor:"19,keyasint,omitempty"` // Unix ms
-	CopyOf         ImageID `cbor:"20,keyasint,omitempty"` // CopyImage: the original
-	TPM            bool    `cbor:"30,keyasint,omitempty"` // TpmSupport v2.0
-	Variables      []byte  `cbor:"31,keyasint,omitempty"` // UefiData: the first UEFI variables of its instances, in EC2's format
+	Protection     string     `cbor:"18,keyasint,omitempty"`
+	ProtectedUntil int64      `cbor:"19,keyasint,omitempty"` // Unix ms
+	CopyOf         ImageID    `cbor:"20,keyasint,omitempty"` // CopyImage: the original
+	Publisher      *Publisher `cbor:"21,keyasint,omitempty"`
+	TPM            bool       `cbor:"30,keyasint,omitempty"` // TpmSupport v2.0
+	Variables      []byte     `cbor:"31,keyasint,omitempty"` // UefiData: the first UEFI variables of its instances, in EC2's format
 }
 
 // LaunchedByAll is the value of the index ByLauncher for images that every account may launch.
@@ -88,7 +89,7 @@ type ImportTask struct {
 	Status      string     `cbor:"4,keyasint"` // active, completed, deleted (EC2's word for failed)
 	Progress    int        `cbor:"5,keyasint,omitempty"`
 	Message     string     `cbor:"6,keyasint,omitempty"`
-	Format      string     `cbor:"7,keyasint,omitempty"` // RAW, QCOW2, VMDK, VHD, OVA
+	Format      string     `cbor:"7,keyasint,omitempty"` // RAW, QCOW2, VMDK, VHD, OVA; "" until it is detected
 	Bucket      string     `cbor:"8,keyasint"`
 	Key         string     `cbor:"9,keyasint"`
 	Description string     `cbor:"10,keyasint,omitempty"`
@@ -101,7 +102,16 @@ type ImportTask struct {
 	Tags        []Tag      `cbor:"17,keyasint,omitempty"`
 	// More has the disks of an appliance after the first, which Size and Snapshot are about.
 	More []ImportedDisk `cbor:"18,keyasint,omitempty"`
+	// Pull replaces Bucket and Key as the source.
+	Pull *ImagePull `cbor:"19,keyasint,omitempty"`
 }
+
+// States of an import, as EC2 names them.
+const (
+	ImportActive    = "active"
+	ImportCompleted = "completed"
+	ImportDeleted   = "deleted" // also of one that has failed
+)
 
 // ImportedDisk is a further disk of an import.
 type ImportedDisk struct {

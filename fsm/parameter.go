@@ -59,8 +59,9 @@ type ImageAlias struct {
 	Meta
 	Name     string  `cbor:"1,keyasint"`
 	Image    ImageID `cbor:"2,keyasint"`
-	Version  int64   `cbor:"3,keyasint"` // grows with each change
-	Modified int64   `cbor:"4,keyasint"` // Unix ms
+	Version  int64   `cbor:"3,keyasint"`           // grows with each change
+	Modified int64   `cbor:"4,keyasint"`           // Unix ms
+	Value    string  `cbor:"5,keyasint,omitempty"` // instead of Image: a text, such as an image's login user
 }
 
 // PublicPath begins the names of public parameters. No account can have a parameter there.
@@ -167,7 +168,7 @@ func ImageBehind(v *View, account AccountID, text string) (ImageID, bool) {
 	}
 	name, selector := SplitParameter(text)
 	if x, ok := ImageAliases.Get(v, name); ok && selector == "" {
-		return x.Image, true
+		return x.Image, x.Image != ""
 	}
 	x, ok := Parameters.Get(v, ParameterKey(account, name))
 	if !ok {

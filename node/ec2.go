@@ -52,7 +52,7 @@ func (n *Node) newImports(compute *ec2.Service, objects *s3.Service, volumes *eb
 		Changed: n.control.Changed, NodeLostAfter: nodeLostAfter, Monotonic: time.Now,
 		PrepareSnapshot: compute.PrepareSnapshot, Blocks: snapshotBlocks{volumes},
 		Objects: objectReader{objects}.open, Store: exportStore{objects, n.cfg.Region},
-		Unpack: image.Unpack, ToRaw: toRaw, FromRaw: image.FromRaw,
+		Decompress: image.Decompress, Detect: image.Detect, Unpack: image.Unpack, ToRaw: toRaw, FromRaw: image.FromRaw,
 		Scratch: n.dir.Path("scratch"), CheckSpace: n.scratchRoom,
 	})
 }
@@ -135,8 +135,8 @@ func (n *Node) variables(ctx context.Context, i fsm.Instance) ([]byte, error) {
 
 // scratchRoom refuses more files of imports and exports once they use the space that Raft and the volumes' logs need.
 func (n *Node) scratchRoom() error {
-	space, err := vfs.OS{}.Space(string(n.dir))
-	if err == nil && space.Free < vfs.Reserve(space) {
+	err := vfs.CheckReserve(string(n.dir), 0)
+	if errors.Is(err, vfs.ErrNoSpace) {
 		err = fmt.Errorf("the disk of node %s is full: free up space or use another node", n.cfg.Node)
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"hive/fsm"
+	"hive/internal/download"
 	"hive/node/admin"
 	"hive/node/admin/socket"
 	"hive/node/cluster"
@@ -22,7 +23,8 @@ func (d *daemon) newOperators() *operator.Service {
 		Nodes: peers{d}, Self: self{d}, Instruments: instruments{d},
 		Blobs: d.shards, VolumeLogs: d.logs.Status, Backups: d.backups, Recovery: d.recovery,
 		Dial: d.guests.tunnels.DialPort, Move: d.moveInstance, LacksBaseline: d.lacksBaseline, Trace: d.trace,
-		Trail: d.trail, Providers: d.who.users, Tenants: d.tenants, Events: d.events.credentials,
+		Download: download.Bytes,
+		Trail:    d.trail, Providers: d.who.users, Tenants: d.tenants, Events: d.events.credentials,
 		TestTarget: d.notify.test, Replication: replication{d.Node},
 		Clock: d.clock.Now, Rand: rand.Reader, Log: d.log,
 	})

@@ -23,7 +23,10 @@ import (
 func imageCommand() *cli.Command {
 	return &cli.Command{
 		Name: "image", Category: categoryCompute, Usage: "manage machine images (AMIs)",
-		Subcommands: []*cli.Command{imageImportCommand(), imageExportCommand(), imageListCommand(), imageAliasCommand()},
+		Subcommands: []*cli.Command{
+			imagePullCommand(), imageCatalogCommand(), imageImportCommand(), imageExportCommand(), imageListCommand(),
+			imageAliasCommand(),
+		},
 	}
 }
 
@@ -45,8 +48,9 @@ local daemon as the root user.
 // imageClient calls EC2 and the EBS direct APIs of the target.
 type imageClient struct {
 	*awscall.Client
-	ec2 *ec2.Client
-	ebs *ebs.Client
+	ec2    *ec2.Client
+	ebs    *ebs.Client
+	daemon *daemonClient // nil unless the target is the local node
 }
 
 func newImageClient(cfg awscall.Config) (imageClient, error) {
@@ -54,7 +58,7 @@ func newImageClient(cfg awscall.Config) (imageClient, error) {
 	if err != nil {
 		return imageClient{}, err
 	}
-	return imageClient{c, ec2.NewFromConfig(c.For("ec2")), ebs.NewFromConfig(c.For("ebs"))}, nil
+	return imageClient{Client: c, ec2: ec2.NewFromConfig(c.For("ec2")), ebs: ebs.NewFromConfig(c.For("ebs"))}, nil
 }
 
 func (t *imageTarget) client(c *cli.Context) (imageClient, error) {
@@ -90,6 +94,7 @@ func (t *imageTarget) local() (imageClient, error) {
 	if err != nil {
 		return client, err
 	}
+	client.daemon = &d
 	client.Explain = func(err error) error {
 		if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ECONNREFUSED) {
 			err = admin.ErrNotRunning

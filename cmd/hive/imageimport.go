@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,10 +16,16 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/awscall"
+	"hive/internal/download"
+	"hive/node/admin"
 )
 
 type importOptions struct {
 	imageTarget
+	checksum    download.Checksum
+	rootDevice  string
+	publication *admin.ImagePublication
+
 	name, description, boot, arch, scratch string
 	tpm, secure                            bool
 	uefiData                               string // with --secure-boot
@@ -27,18 +34,22 @@ type importOptions struct {
 func imageImportCommand() *cli.Command {
 	var o importOptions
 	return &cli.Command{
-		Name: "import", Usage: "import a disk file as an image", ArgsUsage: "FILE",
+		Name: "import", Usage: "import a disk file as an image", ArgsUsage: "FILE|URL",
 		Description: `FILE is a raw, qcow2, vmdk, vhd, vhdx or vdi disk, or an .ova appliance, whose disks become the
 image's block devices. Formats other than raw require qemu-img and free space in --scratch. Zero
 blocks are skipped. The boot mode defaults to uefi if the disk has an EFI system partition, and
 to legacy-bios otherwise.
+
+The format and gzip, xz or zstd compression are detected from the content. This command downloads
+an http or https URL itself. With --checksum, repeating it resumes a failed download.
 ` + imageTargetHelp + `
 Examples:
   hive image import debian-12-generic-amd64.qcow2 --name debian-12
   hive image import debian-12-generic-amd64.qcow2 --name trusted --secure-boot --tpm
+  hive image import https://example.com/os.raw.xz --name my-os --root-device-name /dev/xvda
   hive image import appliance.ova --name shop
   hive image import disk.raw --name mine --boot-mode legacy-bios --output json`,
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "name", Usage: "`NAME` of the image", Destination: &o.name},
 			&cli.StringFlag{Name: "description", Usage: "description `TEXT` for the image", Destination: &o.description},
 			&cli.StringFlag{Name: "boot-mode", Usage: "boot `MODE`: uefi or legacy-bios (default: auto-detected)",
@@ -50,7 +61,10 @@ Examples:
 				Destination: &o.secure},
 			&cli.StringFlag{Name: "scratch",
 				Usage: "temporary `DIR` for the conversion (default: the system's temporary directory)", Destination: &o.scratch},
-		}, o.imageTarget.flags()...),
+			&cli.StringFlag{Name: "checksum", Usage: "expected `DIGEST` of the file: sha256:HEX or sha512:HEX"},
+			&cli.StringFlag{Name: "root-device-name", Value: "/dev/sda1", Usage: "root `DEVICE`: /dev/sda1 or /dev/xvda",
+				Destination: &o.rootDevice},
+		}, publisherFlags(), o.imageTarget.flags()),
 		Action: func(c *cli.Context) error { return runImageImport(c, o) },
 	}
 }
@@ -85,6 +99,8 @@ func runImageImport(c *cli.Context, o importOptions) error {
 	switch {
 	case o.name == "":
 		return usagef("--name is required: specify a name for the image")
+	case o.rootDevice != "/dev/sda1" && o.rootDevice != "/dev/xvda":
+		return usagef("invalid --root-device-name %q: expected /dev/sda1 or /dev/xvda", o.rootDevice)
 	case o.arch != "x86_64" && o.arch != "arm64":
 		return usagef("invalid --arch %q: expected x86_64 or arm64", o.arch)
 	case o.boot != "" && o.boot != bootUEFI && o.boot != bootBIOS:
@@ -104,16 +120,28 @@ func runImageImport(c *cli.Context, o importOptions) error {
 	if err != nil {
 		return err
 	}
+	if o.publication, err = publicationOf(c, client); err != nil {
+		return err
+	}
+	if c.IsSet("checksum") {
+		if o.checksum, err = download.ParseChecksum(c.String("checksum")); err != nil {
+			return usagef("%v", err)
+		}
+	}
 	out := outputOf(c)
 	if err := client.nameIsFree(c.Context, o.name); err != nil {
 		return err
 	}
-	disks, err := openDisks(c.Context, out, c.Args().First(), o.scratch)
+	source, err := openSource(c.Context, out, c.Args().First(), o)
 	if err != nil {
 		return err
 	}
+	disks, err := openDisks(c.Context, out, source.file, o.scratch)
+	if err != nil {
+		return errors.Join(err, source.close())
+	}
 	done, err := importDisks(c.Context, client, out, disks, o)
-	if err := errors.Join(err, disks.close()); err != nil {
+	if err := errors.Join(err, disks.close(), source.close()); err != nil {
 		return err
 	}
 	return out.answer(done, func(w io.Writer) { fmt.Fprintln(w, done.ID) })
@@ -153,6 +181,9 @@ func importDisks(ctx context.Context, client imageClient, out output, disks disk
 	err := client.uploadAll(ctx, out, disks, &done)
 	if err == nil {
 		done.ID, err = client.register(ctx, done, o)
+	}
+	if err == nil && o.publication != nil {
+		err = client.publish(ctx, done.ID, o.publication)
 	}
 	if err != nil {
 		for _, snapshot := range done.snapshots() {
@@ -194,7 +225,7 @@ func (i imageClient) startSnapshot(ctx context.Context, d *disk, name string) (s
 }
 
 func (i imageClient) register(ctx context.Context, x importedImage, o importOptions) (string, error) {
-	const root = "/dev/sda1"
+	root := o.rootDevice
 	in := &ec2.RegisterImageInput{
 		Name: &x.Name, Architecture: types.ArchitectureValues(x.Arch), BootMode: types.BootModeValues(x.BootMode),
 		RootDeviceName: new(root), VirtualizationType: new("hvm"), EnaSupport: new(true),

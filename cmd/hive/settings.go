@@ -20,6 +20,7 @@ default.
   audit.keep=50000                 maximum number of audit events per account
   endpoint.address=192.0.2.10      floating address of the API, the console and the name server
   endpoint.name=cloud.example.com  DNS name of the cluster
+  images.mirror=https://HOST/PATH  mirror that image pulls use instead of the publishers' sites
   instances.cpu-baseline=x86-64-v3 CPU features of newly started instances, so they can migrate to any node
   instances.lease=30s              network outage that instances tolerate; delays failover by the same time
   instances.other-zones=true       allow failover to other zones if an instance's zone has no capacity

@@ -1,6 +1,8 @@
 package base
 
 import (
+	"strings"
+
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"hive/fsm"
@@ -20,6 +22,7 @@ type SnapshotSpec struct {
 	Size        int64         // GiB
 	Parent      *fsm.Snapshot // the initial content; nil means zeroes
 	Encrypted   bool
+	Public      bool   // for a public image, so encryption by default does not apply
 	Key         string // the KMS key as a request names it; "" means the parent's or the default
 }
 
@@ -90,4 +93,34 @@ func CompletedSnapshot(v *fsm.View, owner fsm.AccountID, id fsm.SnapshotID) (fsm
 // Incomplete is the error for a snapshot that is not completed.
 func Incomplete(x fsm.Snapshot) error {
 	return Bad("IncorrectState", "Snapshot '%s' is in the state '%s': it must be completed.", x.ID, x.State)
+}
+
+// Limits of an image's name. Source: RegisterImage, Amazon EC2 API Reference.
+const (
+	minImageName = 3
+	maxImageName = 128
+)
+
+// CheckImageName refuses a malformed name.
+func CheckImageName(name *string) error {
+	n := aws.ToString(name)
+	switch {
+	case n == "":
+		return Missing("Name")
+	case len(n) < minImageName || len(n) > maxImageName || strings.ContainsFunc(n, func(r rune) bool {
+		return (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && !strings.ContainsRune("()[] ./-'@_", r)
+	}):
+		return Bad("InvalidAMIName.Malformed", "AMI names must be between %d and %d characters long, and may contain "+
+			"letters, numbers, '(', ')', '[', ']', ' ', '.', '/', '-', ''', '@' and '_'",
+			minImageName, maxImageName)
+	}
+	return nil
+}
+
+// CheckImageNameFree refuses a name that the account uses already.
+func CheckImageNameFree(v *fsm.View, owner fsm.AccountID, name string) error {
+	if x, ok := fsm.ImageNamed(v, owner, name); ok {
+		return Bad("InvalidAMIName.Duplicate", "AMI name %s is already in use by AMI %s", name, x.ID)
+	}
+	return nil
 }

@@ -28,6 +28,9 @@ type Volume struct {
 func OfLaunch(v *fsm.View, image fsm.Image, asked []types.BlockDeviceMapping, account fsm.AccountID) []Volume {
 	out := make([]Volume, 0, len(image.Mappings)+len(asked))
 	for _, m := range image.Mappings {
+		if m.Device == image.RootDevice {
+			m.Device = RootDevice(image, asked)
+		}
 		out = append(out, ofImage(v, m))
 	}
 	for _, m := range asked {

@@ -214,7 +214,7 @@ func TestAFullDiskEndsImportsAndExports(t *testing.T) {
 	r.objects["d.raw"] = diskOf()
 	r.service.cfg.CheckSpace = func() error { return errors.New("the disk is full") }
 	r.start()
-	if x := r.until(r.importImage("d.raw"), ended); x.Status != importDeleted || x.Message != "ServerError: read s3://disks/d.raw: the disk is full" {
+	if x := r.until(r.importImage("d.raw"), ended); x.Status != fsm.ImportDeleted || x.Message != "ServerError: read s3://disks/d.raw: the disk is full" {
 		t.Errorf("%+v", x)
 	}
 	_, id := r.exported(types.DiskImageFormatRaw)

@@ -20,24 +20,32 @@ import (
 	"hive/fsm"
 )
 
-// States of an import, as EC2 names them.
-const (
-	importActive    = "active"
-	importCompleted = "completed"
-	importDeleted   = "deleted" // also of one that has failed
-)
-
 // Prefixes of the ids of imports.
 const (
 	imageTask    = "import-ami"
 	snapshotTask = "import-snap"
 )
 
-// formatOVA is an appliance, which can have several disks.
-const formatOVA = "OVA"
+const (
+	formatRaw = "RAW"
+	formatOVA = "OVA" // an appliance, which can have several disks
+)
+
+// nameTag is the tag of an import task that names its image. ImportImage has no parameter for that.
+const nameTag = "hive:image-name"
+
+// imageName returns the name for an import's image. As in AWS, the default is the task's id.
+func imageName(task fsm.ImportTask) string {
+	for _, tag := range task.Tags {
+		if tag.Key == nameTag {
+			return tag.Value
+		}
+	}
+	return task.ID
+}
 
 // importFormats are the supported disk formats. AWS lacks QCOW2 and VDI. ImportImage also accepts formatOVA.
-var importFormats = []string{"RAW", "VHD", "VHDX", "VMDK", "QCOW2", "VDI"}
+var importFormats = []string{formatRaw, "VHD", "VHDX", "VMDK", "QCOW2", "VDI"}
 
 // diskSource is where an import reads from.
 type diskSource struct {
@@ -69,11 +77,11 @@ func (d diskSource) location() (bucket, key string, err error) {
 
 // task validates a source without reading the disk, and returns its import task.
 func (m *Manager) task(ctx context.Context, c *principal.Caller, prefix string, d diskSource) (fsm.ImportTask, error) {
-	format, formats := strings.ToUpper(cmp.Or(aws.ToString(d.format), "RAW")), importFormats
+	format, formats := strings.ToUpper(aws.ToString(d.format)), importFormats
 	if prefix == imageTask {
 		formats = append(slices.Clone(formats), formatOVA)
 	}
-	if !slices.Contains(formats, format) {
+	if format != "" && !slices.Contains(formats, format) {
 		return fsm.ImportTask{}, base.Bad("InvalidParameter",
 			"The disk format '%s' is not supported. Supported formats are: %s.", format, strings.Join(formats, ", "))
 	}
@@ -97,7 +105,7 @@ func (m *Manager) task(ctx context.Context, c *principal.Caller, prefix string, 
 	}
 	id, err := m.NewID(prefix)
 	return fsm.ImportTask{
-		ID: id, Account: base.Account(c), Node: m.cfg.Node, Status: importActive, Message: "pending",
+		ID: id, Account: base.Account(c), Node: m.cfg.Node, Status: fsm.ImportActive, Message: "pending",
 		Format: format, Bucket: bucket, Key: key, Created: m.Now(),
 	}, err
 }
@@ -217,6 +225,14 @@ func (m *Manager) startImage(
 	}
 	task.Image, task.Arch, task.BootMode, task.Description, task.Tags = fsm.ImageID(image), asked.Arch, asked.BootMode,
 		aws.ToString(in.Description), tags
+	name := imageName(task)
+	if err := base.CheckImageName(&name); err != nil {
+		return task, err
+	}
+	err = m.Steps.Read(ctx, func(v *fsm.View) error { return base.CheckImageNameFree(v, task.Account, name) })
+	if err != nil {
+		return task, err
+	}
 	return m.start(ctx, c, task, once, in.DryRun)
 }
 
@@ -274,7 +290,7 @@ type importRow struct {
 }
 
 func (r importRow) progress() *string {
-	if r.Status != importActive {
+	if r.Status != fsm.ImportActive {
 		return nil
 	}
 	return percent(r.Progress)
@@ -292,7 +308,7 @@ func (r importRow) message() *string {
 
 // snapshot returns a snapshot's id once the import is completed.
 func (r importRow) snapshot(id fsm.SnapshotID) *string {
-	if r.Status != importCompleted {
+	if r.Status != fsm.ImportCompleted {
 		return nil
 	}
 	return aws.String(string(id))
@@ -306,6 +322,9 @@ func sizeOut(bytes int64) *float64 {
 }
 
 func (r importRow) source() *types.UserBucketDetails {
+	if r.Pull != nil {
+		return nil
+	}
 	return &types.UserBucketDetails{S3Bucket: &r.Bucket, S3Key: &r.Key}
 }
 
@@ -336,7 +355,10 @@ func imageTaskOut(r importRow) types.ImportImageTask {
 			Status:     &r.Status, UserBucket: r.source(),
 		})
 	}
-	if r.Status == importCompleted {
+	if r.Pull != nil {
+		out.SnapshotDetails[0].DeviceName, out.SnapshotDetails[0].Url = &r.Pull.RootDevice, &r.Pull.URL
+	}
+	if r.Status == fsm.ImportCompleted {
 		out.ImageId = aws.String(string(r.Image))
 	}
 	return out
@@ -419,11 +441,11 @@ func (m *Manager) CancelImportTask(
 		if before, ok = fsm.ImportTasks.Get(v, id); !ok || before.Account != base.Account(c) {
 			return nil, base.NotFound(id)
 		}
-		if before.Status != importActive {
+		if before.Status != fsm.ImportActive {
 			return nil, base.Bad("IncorrectState", "The import task '%s' is %s.", id, before.Status)
 		}
 		after := before
-		after.Status, after.Message = importDeleted, cmp.Or(aws.ToString(in.CancelReason), "cancelled by its owner")
+		after.Status, after.Message = fsm.ImportDeleted, cmp.Or(aws.ToString(in.CancelReason), "cancelled by its owner")
 		return &fsm.PutImportTask{Task: after, Rev: before.Rev}, operation.DryRun(in.DryRun)
 	})
 	if err != nil {
@@ -435,6 +457,6 @@ func (m *Manager) CancelImportTask(
 	}
 	m.Changed(ctx, c, "import cancelled", "task", id)
 	return &ec2.CancelImportTaskOutput{
-		ImportTaskId: &id, PreviousState: &before.Status, State: aws.String(importDeleted),
+		ImportTaskId: &id, PreviousState: &before.Status, State: aws.String(fsm.ImportDeleted),
 	}, nil
 }

@@ -28,6 +28,7 @@ import (
 	"hive/service/ebsdirect"
 	"hive/service/iam/actions"
 	"hive/service/kms/keystore"
+	"hive/vm/image"
 )
 
 var errBroken = errors.New("its node is unreachable")
@@ -73,6 +74,7 @@ func newImportRig(t testing.TB) *importRig {
 		}
 		return io.NopCloser(bytes.NewReader(b)), int64(len(b)), nil
 	}
+	cfg.Decompress, cfg.Detect = image.Decompress, image.Detect
 	cfg.Unpack = func(_ context.Context, ova, dir string, progress func(done, total int64)) (disks []string, err error) {
 		data, err := os.ReadFile(ova)
 		if err != nil {
@@ -165,13 +167,13 @@ func (r *importRig) importImage(key string) string {
 		{Format: aws.String("raw"), UserBucket: &types.UserBucket{S3Bucket: aws.String("disks"), S3Key: &key}},
 	}})
 	r.NoError(err)
-	if *out.Status != importActive || out.ImageId != nil {
+	if *out.Status != fsm.ImportActive || out.ImageId != nil {
 		r.T.Errorf("%+v", out)
 	}
 	return *out.ImportTaskId
 }
 
-func ended(x fsm.ImportTask) bool { return x.Status != importActive }
+func ended(x fsm.ImportTask) bool { return x.Status != fsm.ImportActive }
 
 // diskOf is a disk of three parts with zeroes between them.
 func diskOf() []byte {
@@ -188,7 +190,7 @@ func TestADiskInS3BecomesAnImage(t *testing.T) {
 	r.objects["d.raw"] = diskOf()
 	r.start()
 	id := r.importImage("d.raw")
-	if x := r.until(id, ended); x.Status != importCompleted || x.Size != 5<<20+512 || x.Message != "" {
+	if x := r.until(id, ended); x.Status != fsm.ImportCompleted || x.Size != 5<<20+512 || x.Message != "" {
 		t.Fatalf("%+v", x)
 	}
 	out, err := r.Client.DescribeImportImageTasks(r.T.Context(), &sdk.DescribeImportImageTasksInput{ImportTaskIds: []string{id},
@@ -246,7 +248,7 @@ func TestEachDiskOfAnApplianceBecomesADeviceOfTheImage(t *testing.T) {
 	r.objects["damaged.ova"] = []byte("x")
 	r.start()
 	id := r.importAppliance("x.ova")
-	if x := r.until(id, ended); x.Status != importCompleted || len(x.More) != 2 {
+	if x := r.until(id, ended); x.Status != fsm.ImportCompleted || len(x.More) != 2 {
 		t.Fatalf("%+v", x)
 	}
 	out, err := r.Client.DescribeImportImageTasks(r.T.Context(), &sdk.DescribeImportImageTasksInput{ImportTaskIds: []string{id}})
@@ -268,7 +270,7 @@ func TestEachDiskOfAnApplianceBecomesADeviceOfTheImage(t *testing.T) {
 			t.Errorf("disk %d has %q", i, got[:20])
 		}
 	}
-	if x := r.until(r.importAppliance("damaged.ova"), ended); x.Status != importDeleted || x.Message != "ClientError: the .ova is damaged" {
+	if x := r.until(r.importAppliance("damaged.ova"), ended); x.Status != fsm.ImportDeleted || x.Message != "ClientError: the .ova is damaged" {
 		t.Errorf("%+v", x)
 	}
 }
@@ -290,7 +292,7 @@ func TestAnApplianceThatFailsLeavesNoSnapshot(t *testing.T) {
 			<-changed
 		}
 	}
-	if x := r.task(id); x.Status != importDeleted {
+	if x := r.task(id); x.Status != fsm.ImportDeleted {
 		t.Errorf("%+v", x)
 	}
 }
@@ -325,7 +327,7 @@ func TestADiskInS3BecomesASnapshot(t *testing.T) {
 		t.Fatalf("%d tasks", len(out.ImportSnapshotTasks))
 	}
 	d := out.ImportSnapshotTasks[0].SnapshotTaskDetail
-	if *d.Status != importCompleted || *d.DiskImageSize != 5<<20+512 || r.SnapshotRecord(*d.SnapshotId).State != fsm.SnapshotCompleted {
+	if *d.Status != fsm.ImportCompleted || *d.DiskImageSize != 5<<20+512 || r.SnapshotRecord(*d.SnapshotId).State != fsm.SnapshotCompleted {
 		t.Errorf("%+v", d)
 	}
 	other, err := r.Bob.DescribeImportSnapshotTasks(r.T.Context(), &sdk.DescribeImportSnapshotTasksInput{})
@@ -339,11 +341,11 @@ func TestAnImportThatFailsSaysWhyAndLeavesNothing(t *testing.T) {
 	r.objects["bad"], r.objects["good"], r.objects["unbootable"] = []byte("bad disk"), diskOf(), make([]byte, 4096)
 	r.start()
 	id := r.importImage("unbootable")
-	if x := r.until(id, ended); x.Status != importDeleted || !strings.HasPrefix(x.Message, "ClientError: the disk has neither") {
+	if x := r.until(id, ended); x.Status != fsm.ImportDeleted || !strings.HasPrefix(x.Message, "ClientError: the disk has neither") {
 		t.Errorf("%+v", x)
 	}
 	id = r.importImage("bad")
-	if x := r.until(id, ended); x.Status != importDeleted || x.Message != "ClientError: not a disk image of this format" {
+	if x := r.until(id, ended); x.Status != fsm.ImportDeleted || x.Message != "ClientError: not a disk image of this format" {
 		t.Errorf("%+v", x)
 	}
 	r.Storage.Mu.Lock()
@@ -362,7 +364,7 @@ func TestAnImportThatFailsSaysWhyAndLeavesNothing(t *testing.T) {
 		}
 		<-changed
 	}
-	if x := r.task(id); x.Status != importDeleted || x.Message != "no more" {
+	if x := r.task(id); x.Status != fsm.ImportDeleted || x.Message != "no more" {
 		t.Errorf("%+v", x)
 	}
 	_, err = r.Client.CancelImportTask(r.T.Context(), &sdk.CancelImportTaskInput{ImportTaskId: &id})
@@ -377,12 +379,12 @@ func TestAnImportGoesOnWhenItsDaemonIsStartedAgain(t *testing.T) {
 	id := r.importImage("d.raw")
 	<-r.began
 	stop()
-	if x := r.task(id); x.Status != importActive {
+	if x := r.task(id); x.Status != fsm.ImportActive {
 		t.Fatalf("%+v", x)
 	}
 	close(r.hold)
 	r.start()
-	if x := r.until(id, ended); x.Status != importCompleted {
+	if x := r.until(id, ended); x.Status != fsm.ImportCompleted {
 		t.Errorf("%+v", x)
 	}
 }

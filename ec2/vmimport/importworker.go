@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"hive/awsd/auth/principal"
 	"hive/ec2/base"
 	"hive/ec2/blockdevice"
 	"hive/fsm"
@@ -30,6 +29,7 @@ const (
 	importPause    = 200 * time.Millisecond
 	progressSteps  = 5 // percent between two records of the progress
 	progressRead   = 30
+	progressExpand = 40
 	progressUnpack = 45 // of an appliance
 	progressRaw    = 60
 	progressWrite  = 98
@@ -43,7 +43,7 @@ var errNotOwner = errors.New("the import is no longer assigned to this node")
 func (m *Manager) nextImport(ctx context.Context, lost downSince) (next fsm.ImportTask, ok bool) {
 	err := m.Control.View(func(v *fsm.View) error {
 		m.cfg.Cluster.TrackDown(v, lost, m.cfg.Monotonic())
-		for _, t := range fsm.ImportTasks.By(v, fsm.ByState, importActive) {
+		for _, t := range fsm.ImportTasks.By(v, fsm.ByState, fsm.ImportActive) {
 			if m.responsibleFor(v, t.Node, lost) && (!ok || t.Created < next.Created) {
 				next, ok = t, true
 			}
@@ -112,7 +112,7 @@ func (m *Manager) runImport(ctx context.Context, task fsm.ImportTask, dir string
 	}
 	log.WarnContext(ctx, "import failed", "err", err)
 	if recordErr := m.record(ctx, &task, func(t *fsm.ImportTask) {
-		t.Status, t.Message = importDeleted, failureMessage(err)
+		t.Status, t.Message = fsm.ImportDeleted, failureMessage(err)
 	}); recordErr != nil && !errors.Is(recordErr, errNotOwner) {
 		log.ErrorContext(ctx, "cannot record import failure; the task will restart", "err", recordErr)
 	}
@@ -186,7 +186,12 @@ func (m *Manager) importDisks(ctx context.Context, task *fsm.ImportTask, dir str
 			return err
 		}
 	}
-	return m.record(ctx, task, func(t *fsm.ImportTask) { t.Status, t.Progress, t.Message = importCompleted, 100, "" })
+	if task.Pull != nil {
+		if err := m.publishParameters(ctx, task); err != nil {
+			return err
+		}
+	}
+	return m.record(ctx, task, func(t *fsm.ImportTask) { t.Status, t.Progress, t.Message = fsm.ImportCompleted, 100, "" })
 }
 
 // stage returns a function that records an import's progress between two percentages.
@@ -210,19 +215,14 @@ func (m *Manager) stage(
 
 // fetchDisks downloads the object, converts it, and returns the paths of the raw disks.
 func (m *Manager) fetchDisks(ctx context.Context, task *fsm.ImportTask, dir string) (raw []string, err error) {
-	body, size, err := m.cfg.Objects(ctx, principal.RootOf(string(task.Account), m.Region), task.Bucket, task.Key)
+	object, err := m.fetchSource(ctx, task, dir)
 	if err != nil {
 		return nil, err
 	}
-	object := filepath.Join(dir, "object")
-	err = m.copyObject(ctx, task, body, size, object)
-	if err := errors.Join(err, body.Close()); err != nil {
-		return nil, fmt.Errorf("read s3://%s/%s: %w", task.Bucket, task.Key, err)
-	}
-	files, format, from := []string{object}, task.Format, progressRead
+	files, format, from := []string{object}, task.Format, progressExpand
 	if format == formatOVA {
 		format, from = "", progressUnpack // the content of each disk tells its format
-		err := m.convertStage(ctx, task, progressRead, progressUnpack,
+		err := m.convertStage(ctx, task, progressExpand, progressUnpack,
 			func(ctx context.Context, progress func(done, total int64)) error {
 				files, err = m.cfg.Unpack(ctx, object, dir, progress)
 				return err
@@ -265,31 +265,6 @@ func (m *Manager) convertStage(
 		return clientError{err}
 	}
 	return nil
-}
-
-func (m *Manager) copyObject(ctx context.Context, task *fsm.ImportTask, body io.Reader, size int64, name string) error {
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	report := m.stage(ctx, task, "validating", 0, progressRead)
-	var done int64
-	for err = report(0, size); err == nil; err = report(done, size) {
-		var n int64
-		n, err = io.CopyN(f, body, 8<<20)
-		done += n
-		if err != nil || ctx.Err() != nil {
-			err = errors.Join(err, ctx.Err())
-			break
-		}
-	}
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	if err == nil && done != size {
-		err = fmt.Errorf("the object is %d bytes, but %d were received", size, done)
-	}
-	return errors.Join(err, f.Close())
 }
 
 // newDisk is a raw disk, and the command that begins its snapshot.
@@ -362,6 +337,7 @@ func (m *Manager) newDisk(ctx context.Context, task *fsm.ImportTask, f *os.File)
 	}
 	spec := base.SnapshotSpec{
 		Description: cmp.Or(task.Description, "Created by AWS-VMImport service for "+task.ID), Size: gib,
+		Public: task.Pull != nil,
 	}
 	cmd, err := m.cfg.PrepareSnapshot(ctx, task.Account, spec)
 	return newDisk{f, st.Size(), cmd}, err
@@ -441,7 +417,7 @@ func (m *Manager) writeBlock(ctx context.Context, id fsm.SnapshotID, p []byte, o
 	}
 }
 
-// registerImport registers the image of completed snapshots. As in AWS, its name is the task's id.
+// registerImport registers the image of completed snapshots.
 func (m *Manager) registerImport(ctx context.Context, task *fsm.ImportTask) error {
 	if err := m.record(ctx, task, func(t *fsm.ImportTask) {
 		t.Message, t.Progress = "preparing ami", progressWrite
@@ -453,7 +429,7 @@ func (m *Manager) registerImport(ctx context.Context, task *fsm.ImportTask) erro
 			return nil, nil // before a restart
 		}
 		image := fsm.Image{
-			ID: task.Image, Account: task.Account, Name: task.ID, Description: task.Description, Arch: task.Arch,
+			ID: task.Image, Account: task.Account, Name: imageName(*task), Description: task.Description, Arch: task.Arch,
 			BootMode:   task.BootMode,
 			RootDevice: base.DefaultRootDevice, Created: m.Now(),
 		}
@@ -466,6 +442,9 @@ func (m *Manager) registerImport(ctx context.Context, task *fsm.ImportTask) erro
 				Device: importDevice(i), Snapshot: x.ID, Size: x.Size, Type: blockdevice.DefaultType, DeleteOnTermination: true,
 			})
 		}
-		return &fsm.RegisterImage{Image: image}, nil
+		if task.Pull != nil {
+			return registerPulled(image, task.Pull), nil
+		}
+		return &fsm.RegisterImage{Image: image}, base.CheckImageNameFree(v, task.Account, image.Name)
 	})
 }

@@ -60,6 +60,10 @@ type Config struct {
 	Objects func(ctx context.Context, c *principal.Caller, bucket, key string) (io.ReadCloser, int64, error)
 	Store   Store
 
+	// Decompress expands a compressed file into dir and returns its path. It returns src for any other file.
+	Decompress func(ctx context.Context, src, dir string, progress func(done, total int64)) (string, error)
+	// Detect returns the format of a file's content.
+	Detect func(file string) (string, error)
 	// Unpack extracts the disks of an appliance, the root disk first. It removes them after an error.
 	Unpack func(ctx context.Context, ova, dir string, progress func(done, total int64)) (disks []string, err error)
 	// ToRaw and FromRaw convert disk files. ToRaw detects the format if it is "".

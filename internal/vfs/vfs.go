@@ -5,6 +5,7 @@ package vfs
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 )
@@ -63,6 +64,15 @@ type Space struct {
 // Writes of objects and volumes stop at this limit. Deletions may use the reserve, because they free space. The rest
 // belongs to Raft, without which nothing can be deleted.
 func Reserve(s Space) int64 { return min(max(1<<30, s.Total/50), s.Total/10) }
+
+// CheckReserve returns ErrNoSpace if n more bytes in a directory of the host would use the reserve.
+func CheckReserve(dir string, n int64) error {
+	space, err := OS{}.Space(dir)
+	if err == nil && space.Free-n < Reserve(space) {
+		err = fmt.Errorf("%w: free up space in %s", ErrNoSpace, dir)
+	}
+	return err
+}
 
 // ErrNoSpace means that the file system is full.
 var ErrNoSpace = errors.New("no space left on the file system")

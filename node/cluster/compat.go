@@ -82,6 +82,9 @@ func (t Tuning) checkReadable(v *fsm.View) error {
 	if t.EndpointHost() != "" && !fsm.LevelReached(v, 3) {
 		return fmt.Errorf("%w: upgrade all nodes before you set the endpoint", fsm.ErrNewer)
 	}
+	if t.ImageMirror != "" && !fsm.LevelReached(v, 3) {
+		return fsm.ErrNewer
+	}
 	first := Tuning{
 		Throttle: t.Throttle, AuditDays: t.AuditDays, AuditKeep: t.AuditKeep, NATSURL: t.NATSURL, Issuer: t.Issuer,
 	}

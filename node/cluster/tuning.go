@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/imagecatalog"
 )
 
 // Tuning has the settings that an operator can change while the cluster runs. The zero value has the defaults of a
@@ -31,6 +32,8 @@ type Tuning struct {
 	EndpointName string `json:"endpoint_name,omitempty"`
 	// EndpointAddress is the floating IPv4 address of the API, the console and the name server.
 	EndpointAddress netip.Addr `json:"endpoint_address,omitzero"`
+	// ImageMirror is the URL that replaces the publishers' sites for image pulls.
+	ImageMirror string `json:"image_mirror,omitempty"`
 	// NATSURL is an external NATS that receives the events instead of the cluster's own.
 	NATSURL string `json:"nats_url,omitempty"`
 	// Issuer is the URL, https://HOST, by which external verifiers of accounts' identity tokens reach the AWS port.
@@ -112,6 +115,7 @@ func (t Tuning) Limit(service, op string) (Rate, bool) {
 func (t Tuning) Settings() [][2]string {
 	out := [][2]string{{"audit.days", number(int64(t.AuditDays))}, {"audit.keep", number(t.AuditKeep)},
 		{KeyEndpointAddress, addressText(t.EndpointAddress)}, {KeyEndpointName, t.EndpointName},
+		{"images.mirror", t.ImageMirror},
 		{"instances.cpu-baseline", t.CPUBaseline}, {"instances.lease", duration(t.Lease)},
 		{"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)}, {"nats.url", t.NATSURL},
 		{"network.driver", driver(t.Switched)}, {"network.encrypted", yes(t.Encrypted)}, {"network.reachable", ranges(t.Reachable)}, {"placement.replace-after", patience(t.PlacesAfter)},
@@ -201,6 +205,11 @@ func (t *Tuning) Set(key, value string) error {
 		return t.setEndpointAddress(value, bad)
 	case KeyEndpointName:
 		return t.setEndpointName(value, bad)
+	case "images.mirror":
+		if err := imagecatalog.CheckMirror(value); err != nil {
+			return fmt.Errorf("%w: %w", ErrBadInput, err)
+		}
+		t.ImageMirror = value
 	case "instances.cpu-baseline":
 		if !slices.Contains([]string{"", "host", "x86-64-v2", "x86-64-v3", "x86-64-v4"}, value) {
 			return bad("host, x86-64-v2, x86-64-v3 or x86-64-v4")
@@ -310,7 +319,7 @@ func (t *Tuning) Set(key, value string) error {
 		}
 	default:
 		return fmt.Errorf("%w: unknown setting %q: expected one of audit.days, audit.keep, "+
-			"endpoint.address, endpoint.name, instances.cpu-baseline, "+
+			"endpoint.address, endpoint.name, images.mirror, instances.cpu-baseline, "+
 			"instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, "+
 			"network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, "+
 			"traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)

@@ -2,8 +2,9 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 
 	"hive/fsm"
 	"hive/node/admin"
@@ -17,6 +18,9 @@ func (o *Operator) ImageAliases(ctx context.Context) ([]admin.ImageAlias, error)
 	out := []admin.ImageAlias{}
 	return out, o.cfg.Control.View(func(v *fsm.View) error {
 		for _, x := range fsm.ImageAliases.Scan(v, "") {
+			if x.Image == "" {
+				continue
+			}
 			image, _ := fsm.Images.Get(v, x.Image)
 			out = append(out, admin.ImageAlias{Name: x.Name, Image: string(x.Image), Public: image.Public})
 		}
@@ -24,14 +28,10 @@ func (o *Operator) ImageAliases(ctx context.Context) ([]admin.ImageAlias, error)
 	})
 }
 
-// publicName is the form of the names that Amazon gives its public parameters.
-var publicName = regexp.MustCompile(`^/aws/service(/[A-Za-z0-9_.\-]+)+$`)
-
 // SetImageAlias has a public parameter lead to an image of the cluster.
 func (o *Operator) SetImageAlias(ctx context.Context, in admin.ImageAlias) (admin.ImageAlias, error) {
-	if !publicName.MatchString(in.Name) {
-		return in, fmt.Errorf("invalid public parameter name %q: it must start with /aws/service/, "+
-			"such as /aws/service/debian/release/13/latest/amd64", in.Name)
+	if err := admin.CheckPublicParameter(in.Name); err != nil {
+		return in, err
 	}
 	return in, o.decided(ctx, "SetImageAlias", map[string]any{"name": in.Name, "imageId": in.Image}, func(d *fsm.Draft) error {
 		image, ok := fsm.Images.Get(d.View(), fsm.ImageID(in.Image))
@@ -52,6 +52,39 @@ func (o *Operator) RemoveImageAlias(ctx context.Context, name string) error {
 			return fmt.Errorf("image alias %s not found: see `hive image alias list`", name)
 		}
 		fsm.ImageAliases.Remove(d, name)
+		return nil
+	})
+}
+
+// PublishImage makes an image public, with a publisher's identity and parameters.
+func (o *Operator) PublishImage(ctx context.Context, id fsm.ImageID, in admin.ImagePublication) error {
+	if err := in.Validate(); err != nil {
+		return err
+	}
+	var parameters []fsm.PublicParameter
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(in.Parameters))) {
+		parameters = append(parameters, fsm.PublicParameter{Name: name})
+	}
+	first, err := o.FirstAccount()
+	if err != nil {
+		return err
+	}
+	return o.decided(ctx, "PublishImage", map[string]any{"imageId": id, "publication": in}, func(d *fsm.Draft) error {
+		image, _ := fsm.Images.Read(d, id)
+		if image.Account != first {
+			return fmt.Errorf("image %s not found in the cluster's initial account: see `hive image list`", id)
+		}
+		for _, m := range image.Mappings {
+			if x, _ := fsm.Snapshots.Get(d.View(), m.Snapshot); len(x.Key) > 0 {
+				return errors.New("an encrypted image cannot be public: disable EBS encryption by default for the import")
+			}
+		}
+		image.Public = true
+		if in.OwnerID != "" || in.OwnerAlias != "" {
+			image.Publisher = &fsm.Publisher{OwnerID: in.OwnerID, OwnerAlias: in.OwnerAlias}
+		}
+		fsm.Images.Save(d, id, image)
+		fsm.PublishParameters(d, id, parameters, o.cfg.Clock().UnixMilli())
 		return nil
 	})
 }

@@ -121,6 +121,8 @@ type Config struct {
 	Events func(context.Context, admin.EventCredentialsRequest) (admin.EventCredentials, error)
 	// TestTarget sends a test message to a notification target, and returns why the target has not taken it.
 	TestTarget func(ctx context.Context, target fsm.NotificationTarget) error
+	// Download returns the content of a URL, up to limit bytes.
+	Download func(ctx context.Context, url string, limit int64) ([]byte, error)
 	// Dial opens a connection to a port of a running instance.
 	Dial func(ctx context.Context, i fsm.Instance, port int) (net.Conn, error)
 	// Trace says why a packet passes the networks of the cluster, or where it stops.

@@ -3,6 +3,7 @@
 package ssm
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/hex"
@@ -141,7 +142,8 @@ func (s *Service) find(v *fsm.View, c *principal.Caller, text string) (out found
 // public returns a public parameter in the form of an account's. It has no owner.
 func public(x fsm.ImageAlias) found {
 	return found{Parameter: fsm.Parameter{Name: x.Name, Version: x.Version}, version: fsm.ParameterVersion{
-		Number: x.Version, Type: string(types.ParameterTypeString), Value: string(x.Image), Tier: string(types.ParameterTierStandard), DataType: dataTypeText, Modified: x.Modified,
+		Number: x.Version, Type: string(types.ParameterTypeString), Value: cmp.Or(x.Value, string(x.Image)),
+		Tier: string(types.ParameterTierStandard), DataType: dataTypeText, Modified: x.Modified,
 	}}
 }
 

@@ -74,6 +74,22 @@ func formatNamed(name string) (string, bool) {
 	return "", false
 }
 
+// Detect returns the format of a file's content by EC2's name, such as QCOW2, VHD or OVA.
+func Detect(file string) (string, error) {
+	if ova, err := IsOVA(file); ova || err != nil {
+		return "OVA", err
+	}
+	head, _, err := readHead(file)
+	if err != nil {
+		return "", err
+	}
+	format, err := detect(head)
+	if format == VHD {
+		format = "vhd"
+	}
+	return strings.ToUpper(format), err
+}
+
 // Probe returns the Info of a file and detects the format from the content. A file without a known signature is raw,
 // unless it looks compressed or like an archive.
 func Probe(ctx context.Context, file string) (Info, error) { return ProbeAs(ctx, file, "") }

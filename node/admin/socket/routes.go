@@ -137,6 +137,14 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 			return d.ResetKeyPolicy(r.Context(), in.Key)
 		}),
 
+		"GET /v1/images/catalog":    func(r *http.Request) (any, error) { return d.ImageCatalog(r.Context()) },
+		"GET /v1/images/pulls/{id}": func(r *http.Request) (any, error) { return d.ImagePull(r.PathValue("id")) },
+		"POST /v1/images/pulls": withBody(func(r *http.Request, in admin.ImagePullRequest) (any, error) {
+			return d.PullImage(r.Context(), in)
+		}),
+		"POST /v1/images/{id}/publish": withBody(func(r *http.Request, in admin.ImagePublication) (any, error) {
+			return struct{}{}, d.PublishImage(r.Context(), fsm.ImageID(r.PathValue("id")), in)
+		}),
 		"GET /v1/images/aliases": func(r *http.Request) (any, error) { return d.ImageAliases(r.Context()) },
 		"PUT /v1/images/aliases": withBody(func(r *http.Request, in admin.ImageAlias) (any, error) {
 			return d.SetImageAlias(r.Context(), in)

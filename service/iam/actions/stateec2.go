@@ -118,7 +118,11 @@ func findImage(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
 	if !ok || !x.LaunchableBy(owner) {
 		return record{}, false
 	}
-	return record{tags: fsm.TagsBy(v, owner, id), facts: imageFacts(x.Account, x.Public)}, true
+	publisher := x.OwnerID()
+	if x.Publisher != nil && x.Publisher.OwnerAlias != "" {
+		publisher = x.Publisher.OwnerAlias // as in AWS, the alias takes precedence
+	}
+	return record{tags: fsm.TagsBy(v, owner, id), facts: imageFacts(fsm.AccountID(publisher), x.Public)}, true
 }
 
 func imageFacts(owner fsm.AccountID, public bool) []fact {

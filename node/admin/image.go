@@ -1,0 +1,74 @@
+package admin
+
+import (
+	"fmt"
+	"regexp"
+)
+
+// CatalogImage is an image that an operator can pull. GET /v1/images/catalog lists them.
+type CatalogImage struct {
+	Reference    string `json:"reference"` // "debian:12"
+	Title        string `json:"title"`
+	Arch         string `json:"architecture"`
+	OwnerID      string `json:"owner_id"`
+	RootDevice   string `json:"root_device_name"`
+	User         string `json:"user"`
+	URL          string `json:"url"` // "*" stands for the build number
+	ChecksumsURL string `json:"checksums_url"`
+	NeedsSeed    bool   `json:"needs_seed,omitempty"` // it ignores EC2's metadata service
+	Image        string `json:"image_id,omitempty"`   // if it was pulled
+}
+
+// ImagePullRequest is the body of POST /v1/images/pulls.
+type ImagePullRequest struct {
+	Reference string `json:"reference"`
+	Arch      string `json:"architecture"`
+	Mirror    string `json:"mirror,omitempty"` // overrides the setting images.mirror
+}
+
+// ImagePull is the state of a pull, which runs until it has an Image or an Error. GET /v1/images/pulls/TASK returns it.
+type ImagePull struct {
+	Task    string `json:"task_id,omitempty"` // empty if the image was up to date
+	Name    string `json:"name"`
+	Step    string `json:"step,omitempty"`
+	Percent int    `json:"percent"`
+	Image   string `json:"image_id,omitempty"`
+	Error   string `json:"failure,omitempty"`
+}
+
+// ImagePublication is the body of POST /v1/images/ID/publish, which makes an image public under a publisher's identity.
+type ImagePublication struct {
+	OwnerID    string   `json:"owner_id,omitempty"`
+	OwnerAlias string   `json:"owner_alias,omitempty"`
+	Parameters []string `json:"parameters,omitempty"`
+}
+
+var (
+	ownerID    = regexp.MustCompile(`^\d{12}$`)
+	publicName = regexp.MustCompile(`^/aws/service(/[A-Za-z0-9_.\-]+)+$`)
+)
+
+// Validate lets a client refuse bad input before it uploads the image.
+func (p ImagePublication) Validate() error {
+	if p.OwnerID != "" && !ownerID.MatchString(p.OwnerID) {
+		return fmt.Errorf("invalid owner ID %q: expected 12 digits", p.OwnerID)
+	}
+	if p.OwnerAlias != "" && p.OwnerAlias != "amazon" && p.OwnerAlias != "aws-marketplace" {
+		return fmt.Errorf("invalid owner alias %q: expected amazon or aws-marketplace", p.OwnerAlias)
+	}
+	for _, name := range p.Parameters {
+		if err := CheckPublicParameter(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckPublicParameter refuses a name that lacks the form of Amazon's public parameters.
+func CheckPublicParameter(name string) error {
+	if !publicName.MatchString(name) {
+		return fmt.Errorf("invalid public parameter name %q: it must start with /aws/service/, "+
+			"such as /aws/service/debian/release/13/latest/amd64", name)
+	}
+	return nil
+}
