@@ -87,13 +87,16 @@ type Config struct {
 	Clock    func() time.Time // time.Now unless given
 	Log      *slog.Logger     // access log and faults; slog.DiscardHandler unless given
 	Rand     io.Reader        // of request ids; crypto/rand unless given
-	Domains  []string         // a host below one of these names an S3 bucket: "s3.localhost"; the first that fits counts
+	Domains  func() []string  // a host below one of these names an S3 bucket: "s3.localhost"; the first that fits counts
 	Progress time.Duration    // the longest that a client may keep us waiting; a minute unless given
 	Drain    time.Duration    // how long Run waits for requests to end; 30 s unless given
 }
 
 // setDefaults sets the fields without a value.
 func (c *Config) setDefaults() {
+	if c.Domains == nil {
+		c.Domains = func() []string { return nil }
+	}
 	if c.Audit == nil {
 		c.Audit = func(ctx context.Context, _ *protocol.Call) (context.Context, func()) { return ctx, func() {} }
 	}

@@ -20,7 +20,7 @@ func (f *front) servePage(w http.ResponseWriter, r *http.Request) bool {
 	if !strings.HasPrefix(r.URL.Path, "/-/") || r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return false
 	}
-	if bucketOf(r.Host, f.Domains) != "" || f.siteOf(r.Host) != "" {
+	if bucketOf(r.Host, f.Domains()) != "" || f.siteOf(r.Host) != "" {
 		return false // the path is a key
 	}
 	switch {

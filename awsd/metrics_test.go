@@ -15,7 +15,7 @@ import (
 // TestOnlyTheServersOwnHostHasItsPages: with the bucket in the host's name, the same path is a key.
 func TestOnlyTheServersOwnHostHasItsPages(t *testing.T) {
 	r := start(t, func(c *Config) {
-		c.Domains = []string{"s3.test"}
+		c.Domains = func() []string { return []string{"s3.test"} }
 		c.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "numbers") })
 	})
 	for _, path := range []string{"/-/metrics", "/-/ready"} {

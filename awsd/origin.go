@@ -67,7 +67,7 @@ func listOf(values []string) (out []string) {
 // bucketAndKey returns what a request to S3 is about, before the bucket has moved from the host to the path.
 func (x *exchange) bucketAndKey(r *http.Request) (bucket, key string) {
 	path := strings.TrimPrefix(r.URL.Path, "/")
-	if bucket = bucketOf(r.Host, x.Domains); bucket != "" {
+	if bucket = bucketOf(r.Host, x.Domains()); bucket != "" {
 		key = path
 	} else {
 		bucket, key, _ = strings.Cut(path, "/")

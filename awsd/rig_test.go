@@ -238,7 +238,7 @@ func testConfig(m *memory, l *logs) Config {
 		},
 		Keys: oneUser{}, Authorizer: guard{},
 		Log:     slog.New(slog.NewJSONHandler(l, &slog.HandlerOptions{Level: slog.LevelDebug})),
-		Domains: []string{"s3.localhost"},
+		Domains: func() []string { return []string{"s3.localhost"} },
 	}
 }
 

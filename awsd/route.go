@@ -86,7 +86,7 @@ func (f *front) guess(r *http.Request) *Service {
 		return f.fallback
 	}
 	label, domain, _ := strings.Cut(hostname(r.Host), ".")
-	svc, bucket := f.services[label], bucketOf(r.Host, f.Domains)
+	svc, bucket := f.services[label], bucketOf(r.Host, f.Domains())
 	// The host s3.NODE is the endpoint of all services, and S3 has no operation that posts a form to its root.
 	query := isForm(r) && r.URL.Path == "/"
 	if svc != nil && svc.API.Service.Objects && query {

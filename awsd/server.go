@@ -29,7 +29,7 @@ func New(c Config) *Server {
 	c.setDefaults()
 	s := &Server{Config: c}
 	s.verifier = sigv4.New(sigv4.Config{Region: c.Region, Clock: c.Clock, Lookup: s.lookup,
-		Bucket: func(host string) string { return bucketOf(host, c.Domains) }})
+		Bucket: func(host string) string { return bucketOf(host, c.Domains()) }})
 	s.throttle = newThrottle(c.Limits, c.Clock)
 	s.all = s.newFront(nil)
 	return s
@@ -118,7 +118,7 @@ func (x *exchange) serve(r *http.Request) error {
 		}
 	}
 	x.admit(caller, r, claim)
-	bucketFromHost(r, x.service, x.Domains)
+	bucketFromHost(r, x.service, x.Domains())
 	if err := x.openPoints(r); err != nil {
 		return err
 	}

@@ -190,7 +190,7 @@ func TestBucketOfHost(t *testing.T) {
 
 func TestARequestWithoutASignatureIsForTheServiceThatItsHostNames(t *testing.T) {
 	r := start(t, func(c *Config) {
-		c.Domains = []string{"s3.aws.internal", "aws.internal"}
+		c.Domains = func() []string { return []string{"s3.aws.internal", "aws.internal"} }
 		c.Services[3] = Service{API: stsapi.API(), Handlers: stsapi.Bind(webIdentity{})}
 	})
 	in := &sts.AssumeRoleWithWebIdentityInput{
@@ -227,7 +227,7 @@ func TestARequestWithoutASignatureIsForTheServiceThatItsHostNames(t *testing.T) 
 
 func TestIssuersAreAskedWithoutASignatureAndNeverInABucketsPlace(t *testing.T) {
 	r := start(t, func(c *Config) {
-		c.Domains = []string{"s3.aws.internal", "aws.internal"}
+		c.Domains = func() []string { return []string{"s3.aws.internal", "aws.internal"} }
 		c.Issuers = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
 	})
 	for url, issuer := range map[string]bool{

@@ -29,7 +29,7 @@ func (f *front) siteOf(host string) string {
 	}
 	rest := host[at+len(".s3-website"):]
 	rest = strings.TrimPrefix(strings.TrimPrefix(rest, "-"+f.Region), "."+f.Region)
-	for _, domain := range f.Domains {
+	for _, domain := range f.Domains() {
 		if below, ok := strings.CutPrefix(domain, "s3"); ok && rest == below {
 			return host[:at]
 		}

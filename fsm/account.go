@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -273,4 +275,13 @@ func (id AccountID) Canonical() string {
 // it alike. The handlers apply AWS's finer rules; this one keeps the tables consistent whatever a proposer sends.
 func validIAM(name string, longest int) bool {
 	return name != "" && len(name) <= longest && !strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' })
+}
+
+// FirstAccount returns the account that init created, or "" if there is none yet.
+func FirstAccount(v *View) AccountID {
+	all := Accounts(v, "")
+	if len(all) == 0 {
+		return ""
+	}
+	return slices.MinFunc(all, func(a, b Account) int { return cmp.Compare(a.Created, b.Created) }).ID
 }

@@ -249,11 +249,20 @@ func (t *Table[K, V]) ReadBy(d *Draft, index IndexName, value string) iter.Seq2[
 // Save writes a record. The decision is refused if the record changes before it is applied.
 func (t *Table[K, V]) Save(d *Draft, k K, x V) {
 	d.read(t.Name, "", string(k))
+	d.cmd.Write = append(d.cmd.Write, t.writing(k, x))
+}
+
+// Insertion returns a decision that creates one record and needs no view. It is refused if the record exists.
+func (t *Table[K, V]) Insertion(k K, x V) Command {
+	return &Decision{Read: []Reading{{Table: t.Name, Key: string(k)}}, Write: []Writing{t.writing(k, x)}}
+}
+
+func (t *Table[K, V]) writing(k K, x V) Writing {
 	raw, err := encoder.Marshal(&x)
 	if err != nil {
 		panic(fmt.Errorf("encode a record of table %s: %w", t.Name, err)) // the types of records all encode
 	}
-	d.cmd.Write = append(d.cmd.Write, Writing{Table: t.Name, Key: string(k), Record: raw})
+	return Writing{Table: t.Name, Key: string(k), Record: raw}
 }
 
 // Remove removes a record and its tags.

@@ -92,3 +92,25 @@ func ZonesOf(v *View, vpc VPC) iter.Seq[HostedZone] {
 		}
 	}
 }
+
+// InternalDomain is the domain of the name server in a new zone's NS and SOA records. It resolves only inside VPCs.
+const InternalDomain = "aws.internal"
+
+// NameServerOf returns the fully qualified name of a domain's name server.
+func NameServerOf(domain string) string { return "ns." + domain + "." }
+
+// ServedBy returns the record set with the name server and hostmaster of domain in place of those of InternalDomain.
+// Records do not store the cluster's name, because it can change.
+func (r *RecordSet) ServedBy(domain string) RecordSet {
+	out := *r
+	if r.Type != "NS" && r.Type != "SOA" {
+		return out
+	}
+	out.Values = slices.Clone(r.Values)
+	for i, value := range r.Values {
+		if strings.HasPrefix(value, NameServerOf(InternalDomain)) {
+			out.Values[i] = strings.ReplaceAll(value, InternalDomain, domain)
+		}
+	}
+	return out
+}

@@ -30,6 +30,7 @@ import (
 	"hive/ebs"
 	"hive/ec2"
 	"hive/ec2/vmimport"
+	"hive/fsm"
 	"hive/internal/reconcile"
 	"hive/s3"
 	"hive/s3/batch"
@@ -70,6 +71,8 @@ func Register(api *protocol.API, handlers protocol.Handlers, controllers ...reco
 
 // platform is what the services are built on: the parts that the node itself also uses. A new service adds no field.
 type platform struct {
+	zoneServer func(*fsm.View, fsm.HostedZone) string
+
 	env     service.Env
 	who     *identity
 	trail   *cloudtrail.Trail
@@ -107,6 +110,7 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 	})
 	parameters := ssm.New(ssm.Config{Env: env, MayUseKey: p.who.mayUseKey("ssm")})
 	zones, bin := route53.New(env), rbin.New(env)
+	zones.PublishedBy = p.zoneServer
 	all := []Service{
 		p.s3(),
 		Register(iamapi.API(), iamapi.Bind(p.who.users)).WithTags("iam", p.who.users),
@@ -166,6 +170,7 @@ func (n *Node) awsServices(
 	objects *s3.Service, jobs *batch.Service, compute *ec2.Service, volumes *ebs.Manager,
 ) []Service {
 	return platform{
+		zoneServer: n.zoneServer,
 		env: service.Env{
 			Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Leads: n.control.IsLeader,
 			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,

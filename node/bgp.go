@@ -4,11 +4,14 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/netip"
+	"slices"
+	"sync"
 	"time"
 
 	"hive/fsm"
 	"hive/net/bgp"
 	"hive/node/admin"
+	"hive/node/cluster"
 )
 
 // bgpPatience is how long a session may take to come up before it is a trouble.
@@ -26,7 +29,8 @@ func (n *Node) newSpeaker() *bgp.Speaker {
 // bgpPeers returns the routers with which this node has a session.
 func (n *Node) bgpPeers() (out []bgp.Peer, err error) {
 	err = n.control.View(func(v *fsm.View) error {
-		if fsm.InStandby(v) {
+		floats := n.tuning.At(v).EndpointAddress.IsValid() && slices.Contains(n.caps(), cluster.CapAPI)
+		if fsm.InStandby(v) || n.guests.none != "" && !floats {
 			return nil
 		}
 		self, _ := fsm.Members.Get(v, n.cfg.Node)
@@ -63,4 +67,36 @@ func (n *Node) bgpSessions() (out []admin.BGPSession) {
 		out = append(out, admin.BGPSession{Node: n.cfg.Node, Address: s.Address.String(), Up: s.Up, Since: s.Since, Routes: s.Routes, Problem: s.Problem})
 	}
 	return out
+}
+
+// announcedRoutes combines the public addresses of instances and the floating address for the speaker.
+type announcedRoutes struct {
+	mu       sync.Mutex   // guards the fields below
+	speaker  *bgp.Speaker // nil until the instances' routes are known: routers would drop those that are missing
+	guests   []netip.Prefix
+	floating netip.Addr
+}
+
+func (r *announcedRoutes) setGuests(speaker *bgp.Speaker, routes []netip.Prefix) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.speaker, r.guests = speaker, routes
+	r.announceLocked()
+}
+
+func (r *announcedRoutes) setFloating(a netip.Addr) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.floating = a
+	r.announceLocked()
+}
+
+func (r *announcedRoutes) announceLocked() {
+	routes := slices.Clone(r.guests)
+	if r.floating.IsValid() {
+		routes = append(routes, netip.PrefixFrom(r.floating, r.floating.BitLen()))
+	}
+	if r.speaker != nil {
+		r.speaker.Announce(routes)
+	}
 }

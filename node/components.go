@@ -14,7 +14,6 @@ import (
 	"hive/node/internal/follow"
 	"hive/node/lease"
 	"hive/node/membership"
-	"hive/node/nodedir"
 	"hive/node/placement"
 	"hive/node/recovery"
 	"hive/node/rotation"
@@ -47,7 +46,7 @@ func (d *daemon) newClusterComponents(formerAddress string) {
 	})
 	d.renewer = certs.NewRenewer(certs.RenewerConfig{
 		Node: self, Store: d.identity, Control: d.control, Sealer: d.box, Clock: d.clock, Log: d.log,
-		Hosts: func() []string { return nodedir.CertHosts(d.cfg.Name, d.cfg.Bind, d.cfg.Advertise) },
+		Hosts: d.certHosts,
 	})
 	d.rotator = rotation.New(rotation.Config{
 		Node: self, Dir: d.dir, Control: d.control, Groups: mapGroups(d.groups, func(g *group) rotation.Group { return g }),

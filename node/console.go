@@ -24,7 +24,6 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/seal"
-	"hive/node/admin"
 	"hive/node/admin/socket"
 	"hive/node/cluster"
 	"hive/node/console"
@@ -57,25 +56,22 @@ const (
 func (d *daemon) newConsole(front *awsd.Server) *console.Server {
 	sealer := forConsole{d.box}
 	return console.New(console.Config{
-		About: console.About{Region: d.cfg.Region, Node: string(d.cfg.Node), Version: cluster.Version, Endpoint: d.apiURL()},
+		About: console.About{Region: d.cfg.Region, Node: string(d.cfg.Node), Version: cluster.Version},
 		Users: d.who.users, Keys: d.who.keys, Bearers: access.NewKeys(leaseReads{d.control}, sealer, d.clock.Now), Codec: session.New(sealer),
 		Root: d.rootCaller, SignedIn: d.trail.SignedIn,
 		Calls: front.Calls(console.CallerOf), Objects: front.ServeSession("s3", console.CallerOf),
+		Endpoint: d.apiURL, RedeemLink: d.redeemLink,
 		Share: d.share, Events: d.eventsOf, Enter: d.enter, Trace: d.traceFor,
 		MayOperate: d.mayOperate, Operate: d.operateAs,
 		Clock: d.clock.Now, Rand: rand.Reader, Log: d.log,
 	})
 }
 
-// apiURL returns the address of this node's AWS API.
-func (n *Node) apiURL() string {
-	return "https://" + net.JoinHostPort(n.cfg.Advertise, cluster.APIPort)
-}
+// apiURL returns the URL at which users reach the AWS API.
+func (n *Node) apiURL() string { return n.publicURL(cluster.APIPort) }
 
-// consoleURL returns the address of this node's web console.
-func (n *Node) consoleURL() string {
-	return "https://" + net.JoinHostPort(n.cfg.Advertise, cluster.ConsolePort)
-}
+// consoleURL returns the URL at which users reach the web console.
+func (n *Node) consoleURL() string { return n.publicURL(cluster.ConsolePort) }
 
 // runConsole serves the web console. A node whose port is taken does without it: an earlier version left the port to others.
 func (d *daemon) runConsole(front *awsd.Server) func(context.Context) error {
@@ -101,8 +97,7 @@ func (d *daemon) serveConsoleLink(w http.ResponseWriter, _ *http.Request) {
 	case !console.Built():
 		httpjson.Error(w, d.log, http.StatusConflict, errors.New("this binary was built without the web console: rebuild it with `make console build`"))
 	case server != nil:
-		secret, until := server.NewLink()
-		httpjson.Write(w, d.log, admin.ConsoleLink{URL: d.consoleURL() + "/", Link: d.consoleURL() + "/sign-in#" + secret, Until: until})
+		httpjson.Write(w, d.log, d.newConsoleLink(server))
 	case trouble != nil:
 		httpjson.Error(w, d.log, http.StatusConflict, fmt.Errorf("the web console is not running on this node: %w", *trouble))
 	default:
@@ -200,9 +195,9 @@ func (n *Node) share(ctx context.Context, c *principal.Caller, in console.ShareR
 	if in.Version != "" {
 		query.Set("versionId", in.Version)
 	}
-	u := url.URL{Scheme: "https", Host: net.JoinHostPort(n.cfg.Advertise, cluster.APIPort), Path: "/" + in.Bucket + "/" + in.Key, RawQuery: query.Encode()}
+	u := url.URL{Path: "/" + in.Bucket + "/" + in.Key, RawQuery: query.Encode()}
 	u.RawPath = httpbinding.EscapePath(u.Path, false) // signatures are of more escapes than Go writes
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), http.NoBody)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.apiURL()+u.RequestURI(), http.NoBody)
 	if err != nil {
 		return out, err
 	}

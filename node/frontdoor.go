@@ -14,7 +14,6 @@ import (
 	"hive/awsd/auth/idtoken"
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/net/vpc"
 	"hive/node/cluster"
 	"hive/service/iam/actions"
 )
@@ -41,10 +40,8 @@ func (n *Node) frontDoor(services []awsd.Service, logs protocol.AccessLog) *awsd
 		Login: http.HandlerFunc(n.serveLogin),
 		Pages: n.box, Clock: n.clock.Now, Log: n.log, Drain: drainTime, Audit: n.trail.Begin, Limits: n.limits,
 		Ready: n.ready, Metrics: http.HandlerFunc(n.serveMetrics), Answered: n.metrics.ObserveRequest, Traces: n.traces,
-		Issuers: &idtoken.Issuers{Group: leaseReads{n.control}, Clock: n.clock.Now, Log: n.log},
-		Domains: []string{
-			"s3.localhost", "s3." + n.cfg.Advertise, "s3." + n.cfg.Name, "s3." + n.cfg.Name + ".local", "s3." + vpc.APIDomain, vpc.APIDomain,
-		},
+		Issuers:  &idtoken.Issuers{Group: leaseReads{n.control}, Clock: n.clock.Now, Log: n.log},
+		Domains:  n.bucketDomains(),
 		Services: services,
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"slices"
 	"strconv"
@@ -121,11 +122,13 @@ func (n *Node) whyNoGuests() string {
 
 // openInstances creates the agents of networks and instances, if this node can run instances.
 func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *awsd.Server) error {
-	if n.guests.none != "" {
-		return nil
-	}
 	speaker := n.newSpeaker()
 	n.guests.speaker.Store(speaker)
+	advertise := func(routes []netip.Prefix) { n.routes.setGuests(speaker, routes) }
+	if n.guests.none != "" {
+		advertise(nil)
+		return nil
+	}
 	network, err := n.openNetwork(compute, front, n.lease.SetRoutes)
 	if err != nil {
 		return fmt.Errorf("networks: %w", err)
@@ -146,7 +149,7 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 	}
 	n.guests.network.Store(network)
 	n.guests.agent.Store(agent)
-	n.lease.Attach(lease.Guests{Network: network, Strays: agent.Strays, Advertise: speaker.Announce})
+	n.lease.Attach(lease.Guests{Network: network, Strays: agent.Strays, Advertise: advertise})
 	n.guests.instanceCalls.set(agent.Handler())
 	return nil
 }

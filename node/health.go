@@ -46,6 +46,7 @@ func (d *daemon) ownHealth() admin.NodeHealth {
 	}
 	out.Troubles = append(out.Troubles, d.monitor.Troubles()...)
 	out.Troubles = append(out.Troubles, d.lease.Troubles()...)
+	d.addEndpointHealth(&out)
 	out.BGP = d.bgpSessions()
 	for _, s := range out.BGP {
 		if !s.Up && d.clock.Now().Sub(s.Since) > bgpPatience {

@@ -40,6 +40,7 @@ func (n *Node) openNetwork(compute *ec2.Service, front *awsd.Server, announce fu
 		Clock:       n.clock.Now,
 		Configured:  n.tuning.Loaded(),
 		Announce:    announce,
+		Floating:    func() netip.Addr { return n.tuning.Load().EndpointAddress },
 		Reachable:   func() []netip.Prefix { return n.tuning.Load().Reachable },
 		Encryption:  &dataplane.Encryption{Secret: n.sealSecret, On: func() bool { return n.tuning.Load().Encrypted }, Ready: n.tellEncrypts},
 		OpenVSwitch: dataplane.OpenVSwitch{On: func() bool { return n.tuning.Load().Switched }},
@@ -135,5 +136,6 @@ func (n *Node) underlay() map[fsm.NodeID]vpc.Underlay {
 
 // trace says why a packet passes the networks of the cluster, or where it stops.
 func (n *Node) trace(v *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error) {
-	return vpc.Trace(v, q, vpc.Ground{Underlay: n.underlay(), Reachable: n.tuning.Load().Reachable})
+	t := n.tuning.Load()
+	return vpc.Trace(v, q, vpc.Ground{Underlay: n.underlay(), Reachable: t.Reachable, Floating: t.EndpointAddress})
 }

@@ -26,7 +26,8 @@ func (d *daemon) newOperators() *operator.Service {
 		Download: download.Bytes,
 		Trail:    d.trail, Providers: d.who.users, Tenants: d.tenants, Events: d.events.credentials,
 		TestTarget: d.notify.test, Replication: replication{d.Node},
-		Clock: d.clock.Now, Rand: rand.Reader, Log: d.log,
+		CheckFloating: d.checkFloatingAddress,
+		Clock:         d.clock.Now, Rand: rand.Reader, Log: d.log,
 	})
 }
 
@@ -79,7 +80,7 @@ func (s self) About() admin.Status {
 	n := s.d
 	out := admin.Status{
 		ClusterID: n.cfg.ClusterID, Region: n.cfg.Region, Node: n.cfg.Node, Version: cluster.Version,
-		Epoch: n.tuning.Epoch(), Serving: n.serving.list(),
+		Epoch: n.tuning.Epoch(), Serving: n.serving.list(), Endpoint: n.endpointStatus(),
 	}
 	if also := n.alsoAt.Load(); also != nil {
 		out.AlsoAt = *also

@@ -94,6 +94,8 @@ func (d *daemon) peerHandler() http.Handler {
 	d.restarter.Register(mux)
 	d.backups.Register(mux)
 	d.lease.Witness.Register(mux)
+	d.floating.Lease.Register(mux)
+	mux.HandleFunc("POST "+redeemLinkPath, d.serveRedeemLink)
 	return mux
 }
 

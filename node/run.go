@@ -24,6 +24,7 @@ import (
 	"hive/node/console"
 	"hive/node/disks"
 	"hive/node/drain"
+	"hive/node/endpoint"
 	"hive/node/lease"
 	"hive/node/membership"
 	"hive/node/nodedir"
@@ -111,6 +112,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	d.traces = trace.NewRecorder(string(d.cfg.Node), cluster.Version, d.log)
 	d.newClusterComponents(formerAddress)
 	d.newDataComponents()
+	d.newEndpoint()
 	d.who, d.trail = d.newIdentity(), d.newTrail()
 	d.points = d.newPoints()
 	d.operators = d.newOperators()
@@ -136,6 +138,9 @@ type daemon struct {
 	*Node
 	stop   context.CancelFunc // ends the node as a signal would
 	unlock func() error
+
+	floating   *endpoint.Holder
+	nameServer *endpoint.NameServer
 
 	registry  *cluster.Registry
 	guard     *membership.Guard
@@ -198,6 +203,7 @@ type Node struct {
 	compute   atomic.Pointer[ec2.Service]
 	guests    guests
 	lease     *lease.Host
+	routes    announcedRoutes
 	events    eventBridge
 	notify    notifications
 	metrics   *metrics.Registry

@@ -2,11 +2,13 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"hive/internal/reconcile"
 	"hive/net/health"
 	"hive/node/bootstrap"
+	"hive/node/cluster"
 	"hive/node/systemd"
 )
 
@@ -71,6 +73,8 @@ func (d *daemon) workerTable() []worker {
 					restartable("evacuation", func(ctx context.Context) error { return d.drainer.Run(ctx, s.compute, agent) }),
 					failStop("host-lease", d.lease.Run),
 				)
+			} else {
+				rows = append(rows, restartable("bgp", d.guests.speaker.Load().Run))
 			}
 			rows = append(rows,
 				restartable("ec2-controller", s.compute.Run),
@@ -94,6 +98,10 @@ func (d *daemon) workerTable() []worker {
 			)
 			if len(s.listeners) > 0 {
 				rows = append(rows, selfSupervised("api", func(ctx context.Context) error { return s.front.Run(ctx, s.listeners) }))
+			}
+			if slices.Contains(d.caps(), cluster.CapAPI) {
+				// The floating address moves away before the API stops.
+				rows = append(rows, selfSupervised("endpoint", d.runEndpoint(s.front)))
 			}
 			return rows
 		}),

@@ -69,7 +69,7 @@ func newTenants(t *testing.T) *tenants {
 	authorizer.ObjectTags, authorizer.ObjectACL = service.ObjectTags, service.ObjectACL
 	w.door = cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: testRegion, Keys: access.NewKeys(control, box, time.Now), Authorizer: authorizer, Log: log,
-		Domains: []string{"s3.localhost"},
+		Domains: func() []string { return []string{"s3.localhost"} },
 		Services: []awsd.Service{{API: s3api.API(), Handlers: service.Handlers(), Access: needs.Access("s3"), Denied: service.Denied,
 			CrossOrigin: service.CrossOrigin, Website: service.Website, AccessPoint: service.AccessPoint,
 			Control: &awsd.Service{API: s3controlapi.API(), Handlers: s3controlapi.Bind(NewControl(service)), Access: func(c *principal.Caller, op string, in any) []protocol.Access {

@@ -34,6 +34,9 @@ Examples:
 				fmt.Fprintf(w, "%s\n\nThe link can be used once and expires at %s. "+
 					"Browsers show a certificate warning until you trust the\ncluster's CA: ca.pem in any node's data directory.\n",
 					made.Link, made.Until.Local().Format(time.TimeOnly))
+				if made.NodeLink != "" {
+					fmt.Fprintf(w, "\nIf the cluster's endpoint is not reachable yet, use %s\n", made.NodeLink)
+				}
 			})
 		},
 	}

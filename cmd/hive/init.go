@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -26,6 +27,8 @@ type initOptions struct {
 	parts  int
 
 	account, accessKey, secretKey string
+
+	endpoint bootstrap.EndpointOptions
 }
 
 // placeOptions has the flags that init and join share.
@@ -105,8 +108,9 @@ running; run the command again to resume waiting.
 
 Examples:
   hive init --region ap-southeast-2 --az ap-southeast-2a --node node1 --nodes 3
+  hive init --region eu-west-1 --cluster-name cloud.example.com --floating-address 192.0.2.10
   hive init --region eu-west-1 --nodes 1 --hive-dir /var/lib/hive --bind 10.0.0.1`,
-		Flags: append(o.place.flags(),
+		Flags: append(slices.Concat(o.place.flags(), endpointFlags(&o.endpoint)),
 			&cli.IntFlag{Name: "nodes", Value: 1, Usage: "initial `NUMBER` of nodes", Destination: &o.nodes},
 			&cli.StringFlag{Name: "access-key", Usage: "root `ACCESS_KEY_ID` (default: random)", Destination: &o.accessKey},
 			&cli.StringFlag{Name: "secret-key", EnvVars: []string{"HIVE_SECRET_KEY"},
@@ -139,7 +143,7 @@ func runInit(c *cli.Context, o initOptions) error {
 		Disks: disks,
 		Dir:   o.place.dir, Name: o.place.name, Region: o.place.region, Zone: o.place.zone,
 		Nodes: o.nodes, Limits: o.place.limits, Bind: o.place.bind, Advertise: o.place.advertise, Caps: c.StringSlice("cap"),
-		IndexGroups: o.groups, Partitions: o.parts,
+		IndexGroups: o.groups, Partitions: o.parts, EndpointOptions: o.endpoint,
 		AccountID: o.account, AccessKey: o.accessKey, SecretKey: o.secretKey,
 	})
 	if err != nil {
@@ -149,9 +153,15 @@ func runInit(c *cli.Context, o initOptions) error {
 	if err != nil {
 		return err
 	}
+	env.endpoint = made.Endpoint
 	out := outputOf(c)
 	tell := func() error {
-		return out.answer(initAnswer{made, env.vars()}, func(w io.Writer) { showInit(w, made, env) })
+		return out.answer(initAnswer{made, env.vars()}, func(w io.Writer) {
+			showInit(w, made, env)
+			if o.place.foreground || o.place.detach {
+				fmt.Fprintf(w, "\n%s\n", loginHint(made))
+			}
+		})
 	}
 	if o.place.foreground {
 		if err := tell(); err != nil {
@@ -177,8 +187,10 @@ func initInBackground(c *cli.Context, o initOptions, made bootstrap.Initialised,
 	}
 	err = awaitFormation(c.Context, d, out.progress(2*made.Nodes), func(s admin.Status) bool { return diagnosis.FormationOf(s).Complete() })
 	if err == nil {
+		awaitHolder(c.Context, d, out)
 		out.say("The cluster has formed: %s. Check it with `hive status --hive-dir %s`.",
 			words.Plural(made.Nodes, "node"), o.place.dir)
+		out.say("%s", loginHint(made))
 	}
 	return err
 }
@@ -200,6 +212,10 @@ func showInit(w io.Writer, made bootstrap.Initialised, env awsEnv) {
 	}
 	fmt.Fprintf(w, "For the aws CLI (root access key, stored in %s):\n%s%s\n",
 		made.Credentials, env.exports("  "), endpointNote)
+	if made.ClusterName != "" {
+		showDelegation(w, made.ClusterName, made.NameServer)
+		return
+	}
 	fmt.Fprintf(w, "DNS hints: %s (/etc/hosts entries that let Terraform use the endpoint http://s3.%s:%s), "+
 		"%s (zone file records)\n", made.HostsFile, strings.TrimPrefix(string(made.Node), "n-"), cluster.APIPort, made.ZoneFile)
 }

@@ -19,6 +19,7 @@ default.
   audit.days=90                    retention period of audit events
   audit.keep=50000                 maximum number of audit events per account
   endpoint.address=192.0.2.10      floating address of the API, the console and the name server
+  endpoint.domain.example.org=ID   account whose public hosted zones are served in this domain
   endpoint.name=cloud.example.com  DNS name of the cluster
   images.mirror=https://HOST/PATH  mirror that image pulls use instead of the publishers' sites
   instances.cpu-baseline=x86-64-v3 CPU features of newly started instances, so they can migrate to any node

@@ -57,6 +57,7 @@ func showStatus(w io.Writer, a statusAnswer) {
 		formed = "forming"
 	}
 	fmt.Fprintf(w, "%s: %v; settings epoch %d\n", formed, f, a.Epoch)
+	showEndpoint(w, a.Status)
 	fmt.Fprintf(w, "Services on this node: %s\n\n", words.Listed(a.Serving))
 
 	row(w, "NODE", "HEALTH", "ROLE", "EPOCH", "ADDRESS", "ZONE", "VERSION", "CAPABILITIES")

@@ -59,6 +59,7 @@ type Config struct {
 	Metadata   Server                             // HTTP at vpc.MetadataAddress
 	API        Server                             // the AWS API at vpc.APIAddress, HTTP and HTTPS on each of its ports; nil: not served
 	Resolvers  dns.Resolvers                      // for names that are not instances'
+	Floating   func() netip.Addr                  // the floating address, which instances must not reach; may be nil
 	Reachable  func() []netip.Prefix              // private ranges that instances reach outside of their VPC; nil: none
 	Announce   func([]netip.Prefix)               // learns the public addresses of the node's instances and gateways, again at each check; nil: not told
 	Every      time.Duration                      // interval between checks for drift; 0 means 5 s

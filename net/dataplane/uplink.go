@@ -214,6 +214,11 @@ func (d *Dataplane) applyHost(want vpc.State, whole bool) error {
 			h.Members = append(h.Members, u.IP.Unmap())
 		}
 	}
+	if d.cfg.Floating != nil {
+		if a := d.cfg.Floating(); a.IsValid() {
+			h.Members = append(h.Members, a)
+		}
+	}
 	slices.SortFunc(h.Members, netip.Addr.Compare)
 	h.Members = slices.Compact(h.Members)
 	closed, err := d.notForwarding()

@@ -1,5 +1,6 @@
-// Package dns is the name server inside a VPC. It answers the private names of the VPC's instances and forwards other
-// names to the host's resolvers. It caches nothing and never answers a name of another VPC.
+// Package dns has two name servers. Server runs inside a VPC: it answers the private names of the VPC's instances and
+// forwards other names to the host's resolvers. It caches nothing and never answers a name of another VPC. Authority
+// answers clients outside of the cluster.
 package dns
 
 import (
@@ -79,6 +80,10 @@ func (s *Server) Serve(ctx context.Context, packets []net.PacketConn, streams []
 			s.Log.Debug("cannot send DNS response", "to", w.RemoteAddr(), "error", err)
 		}
 	})
+	return serve(ctx, handler, packets, streams)
+}
+
+func serve(ctx context.Context, handler dns.Handler, packets []net.PacketConn, streams []net.Listener) error {
 	group := supervise.NewGroup()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

@@ -12,6 +12,7 @@ import (
 // Ground is what a trace has to know besides the records.
 type Ground struct {
 	Underlay  map[fsm.NodeID]Underlay
+	Floating  netip.Addr     // the floating address, if the cluster has one
 	Reachable []netip.Prefix // closed ranges that the operator has opened
 }
 

@@ -104,6 +104,9 @@ func (x *spot) makeHost(w *walk) {
 			h.Members = append(h.Members, u.IP)
 		}
 	}
+	if w.Floating.IsValid() {
+		h.Members = append(h.Members, w.Floating)
+	}
 	for _, u := range x.uplinks {
 		h.Uplinks = append(h.Uplinks, u.name)
 		for _, p := range u.space.Public {

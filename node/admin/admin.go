@@ -25,6 +25,7 @@ type Status struct {
 	Epoch      uint64        `json:"epoch"` // of the settings bundle that this node has written
 	Serving    []string      `json:"serving"`
 	AlsoAt     string        `json:"also_at,omitempty"` // another host:port on which the AWS API answers
+	Endpoint   Endpoint      `json:"endpoint,omitzero"`
 	Groups     []Group       `json:"groups"`
 	Members    []Member      `json:"members"`
 	Repair     Repair        `json:"repair"`

@@ -15,6 +15,8 @@ type NodeHealth struct {
 	BGP      []BGPSession `json:"bgp,omitempty"`
 	Switch   bool         `json:"openvswitch,omitempty"` // Open vSwitch runs on the host
 	Error    string       `json:"error,omitempty"`       // why the node could not be asked
+	// HoldsAddress is true on the node that has the floating address.
+	HoldsAddress bool `json:"holds_floating_address,omitempty"`
 	// Stays says why instances cannot leave the node while they run, if they are to.
 	Stays map[fsm.InstanceID]string `json:"stays,omitempty"`
 }

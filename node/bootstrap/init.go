@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"hive/fsm"
@@ -21,6 +22,7 @@ import (
 
 // InitOptions has an operator's choices for a new cluster and its first node.
 type InitOptions struct {
+	EndpointOptions
 	Dir, Name, Region, Zone         string
 	Nodes                           int    // target size
 	Bind, Advertise                 string // "" means all addresses, and the detected one
@@ -49,11 +51,17 @@ type Initialised struct {
 	ZoneFile    string        `json:"zone_file"`
 	Nodes       int           `json:"nodes"`
 	Resumed     bool          `json:"resumed"`
+
+	ClusterName   string `json:"cluster_name,omitempty"`
+	NameServer    string `json:"name_server,omitempty"` // the host to which ClusterName is delegated
+	CAFingerprint string `json:"ca_fingerprint"`
+	LoginCommand  string `json:"login_command"`
 }
 
 // genesis has the commands that the first node proposes when it first runs. The file is removed once the cluster has
 // formed. Until then init can be repeated.
 type genesis struct {
+	EndpointOptions
 	Nodes    int      `json:"nodes"`
 	Token    string   `json:"token"`
 	Access   string   `json:"access_key_id"`
@@ -79,9 +87,6 @@ func Init(o InitOptions) (Initialised, error) {
 	case dir.Exists("raft"):
 		return Initialised{}, fmt.Errorf("%w: %s contains Raft logs but no %s, so it is damaged: choose another --hive-dir",
 			nodedir.ErrUsed, o.Dir, nodedir.FileNode)
-	}
-	if err := dir.Create(); err != nil {
-		return Initialised{}, err
 	}
 	return o.found(dir)
 }
@@ -130,20 +135,28 @@ func (o InitOptions) resume(dir nodedir.Dir, have nodedir.Config) (Initialised, 
 		}
 		return Initialised{}, err
 	}
-	if have.Name != o.Name || have.Region != o.Region || have.Zone != o.Zone || g.Nodes != o.Nodes {
+	if have.Name != o.Name || have.Region != o.Region || have.Zone != o.Zone || g.Nodes != o.Nodes ||
+		g.EndpointOptions != o.EndpointOptions {
 		return Initialised{}, fmt.Errorf("%w: initialization of node %s in %s for %d nodes is incomplete: "+
 			"repeat it with the same flags, or choose another directory",
 			nodedir.ErrUsed, have.Name, have.Zone, g.Nodes)
 	}
-	out := o.answer(dir, have, g)
+	out, err := o.answer(dir, have, g)
 	out.Resumed = true
-	return out, nil
+	return out, err
 }
 
 // found creates the keys and the first records of a new cluster, and the directory of its first node.
 func (o InitOptions) found(dir nodedir.Dir) (Initialised, error) {
 	self, err := cluster.NodeID(o.Name)
 	if err != nil {
+		return Initialised{}, err
+	}
+	tuning, pools, err := o.plan()
+	if err != nil {
+		return Initialised{}, err
+	}
+	if err := dir.Create(); err != nil {
 		return Initialised{}, err
 	}
 	id, err := cluster.NewClusterID(o.Rand)
@@ -174,7 +187,7 @@ func (o InitOptions) found(dir nodedir.Dir) (Initialised, error) {
 		return Initialised{}, err
 	}
 	founded, err := cluster.Found(id, cluster.Founding{
-		Region: o.Region, Target: o.Nodes, IndexGroups: o.IndexGroups, Partitions: o.Partitions,
+		Region: o.Region, Target: o.Nodes, IndexGroups: o.IndexGroups, Partitions: o.Partitions, Tuning: tuning,
 		Self: fsm.Member{
 			ID: self, Addr: net.JoinHostPort(o.Advertise, cluster.Port),
 			Gossip: net.JoinHostPort(o.Advertise, cluster.GossipPort), Zone: o.Zone, Caps: o.Caps,
@@ -198,7 +211,8 @@ func (o InitOptions) found(dir nodedir.Dir) (Initialised, error) {
 		return Initialised{}, err
 	}
 	g := genesis{Nodes: o.Nodes, Token: founded.Token.String(), Access: root.AccessKeyID}
-	for _, cmd := range append([]fsm.Command{&founded.Command}, root.Commands...) {
+	g.EndpointOptions = o.EndpointOptions
+	for _, cmd := range slices.Concat([]fsm.Command{&founded.Command}, root.Commands, pools) {
 		entry, err := fsm.EncodeCommand(cmd)
 		if err != nil {
 			return Initialised{}, err
@@ -209,7 +223,10 @@ func (o InitOptions) found(dir nodedir.Dir) (Initialised, error) {
 		SealKey: sealKey, GossipKey: founded.GossipKey, NodeKey: nodeKey, Cert: cert,
 		CA: founded.Authority.PEM(), Bundle: founded.Command.Cluster.Settings.Bundle,
 	})
-	return o.answer(dir, cfg, g), err
+	if err != nil {
+		return Initialised{}, err
+	}
+	return o.answer(dir, cfg, g)
 }
 
 // store writes the first node's directory. node.json comes last, because it marks the directory as complete.
@@ -232,13 +249,14 @@ func (o InitOptions) store(
 	return dir.WriteJSON(nodedir.FileNode, cfg)
 }
 
-func (o InitOptions) answer(dir nodedir.Dir, cfg nodedir.Config, g genesis) Initialised {
-	return Initialised{
+func (o InitOptions) answer(dir nodedir.Dir, cfg nodedir.Config, g genesis) (Initialised, error) {
+	out := Initialised{
 		ClusterID: cfg.ClusterID, Node: cfg.Node, Dir: o.Dir, Token: g.Token, AccessKey: g.Access, Nodes: g.Nodes,
 		JoinCommand: cfg.JoinCommand(g.Token), Credentials: dir.Path(nodedir.FileCredentials),
 		Endpoint: cfg.Endpoint(), CAFile: dir.Path(nodedir.FileCA), HostsFile: dir.Path(nodedir.FileHosts),
 		ZoneFile: dir.Path(nodedir.FileZone),
 	}
+	return out.withEndpoint(o.EndpointOptions, cfg.Advertise)
 }
 
 // ProposeGenesis proposes the commands that init has prepared. It skips those that an interrupted founding has already
@@ -257,7 +275,10 @@ func ProposeGenesis(ctx context.Context, dir nodedir.Dir, propose func(context.C
 		if err != nil {
 			return fmt.Errorf("%s is damaged: %w", dir.Path(nodedir.FileGenesis), err)
 		}
-		if err := propose(ctx, cmd); err != nil && !errors.Is(err, fsm.ErrExists) {
+		err = propose(ctx, cmd)
+		_, insertion := cmd.(*fsm.Decision)
+		repeated := errors.Is(err, fsm.ErrExists) || insertion && errors.Is(err, fsm.ErrConflict)
+		if err != nil && !repeated {
 			if ctx.Err() != nil {
 				return nil
 			}

@@ -55,17 +55,21 @@ const certCheckEvery = time.Hour
 // can use the CA's key.
 func (r *Renewer) Run(ctx context.Context) error {
 	var checked time.Time
+	var covered []string
 	for {
+		changed := r.cfg.Control.Changed(fsm.ClusterTable)
 		// Looking at the dates costs nothing, so a corrected time takes effect within seconds.
-		now := r.cfg.Clock.Now()
-		if time.Since(checked) > certCheckEvery || !isFresh(r.cfg.Store.Certificate().Leaf, nil, now) {
+		now, hosts := r.cfg.Clock.Now(), r.cfg.Hosts()
+		due := time.Since(checked) > certCheckEvery || !slices.Equal(hosts, covered)
+		if due || !isFresh(r.cfg.Store.Certificate().Leaf, nil, now) {
 			if err := r.Renew(now); err != nil {
 				r.cfg.Log.Warn("the certificate cannot be renewed", "err", err)
 			} else {
-				checked = time.Now()
+				checked, covered = time.Now(), hosts
 			}
 		}
 		select {
+		case <-changed:
 		case <-tick.After(retryEvery):
 		case <-ctx.Done():
 			return nil
@@ -159,7 +163,7 @@ func isFresh(cert *x509.Certificate, names []string, now time.Time) bool {
 		return false
 	}
 	for _, name := range names {
-		if err := cert.VerifyHostname(name); err != nil && name[0] != '*' {
+		if !slices.Contains(cert.DNSNames, name) && cert.VerifyHostname(name) != nil {
 			return false
 		}
 	}

@@ -79,7 +79,7 @@ func (r *Registry) KeepFirstDefaults(ctx context.Context) error {
 
 // checkReadable refuses settings that a member of an older version does not know, because it would stop at them.
 func (t Tuning) checkReadable(v *fsm.View) error {
-	if t.EndpointHost() != "" && !fsm.LevelReached(v, 3) {
+	if (t.EndpointHost() != "" || t.Domains != nil) && !fsm.LevelReached(v, 3) {
 		return fmt.Errorf("%w: upgrade all nodes before you set the endpoint", fsm.ErrNewer)
 	}
 	if t.ImageMirror != "" && !fsm.LevelReached(v, 3) {

@@ -2,15 +2,23 @@ package cluster
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/pem"
+	"fmt"
+	"maps"
+	"net"
 	"net/netip"
 	"regexp"
 	"strings"
+
+	"hive/fsm"
 )
 
 // Keys of the settings of the cluster's endpoint.
 const (
 	KeyEndpointName    = "endpoint.name"
 	KeyEndpointAddress = "endpoint.address"
+	KeyDomainPrefix    = "endpoint.domain."
 )
 
 // maxEndpointName leaves room for a bucket's name and "s3" within the 253 characters of a DNS name.
@@ -46,4 +54,75 @@ func (t *Tuning) setEndpointAddress(value string, bad func(string) error) error 
 	}
 	t.EndpointAddress = a
 	return nil
+}
+
+// EndpointURL returns the HTTPS URL of a port at the cluster's endpoint, or at the host fallback if there is none.
+func (t Tuning) EndpointURL(fallback, port string) string {
+	return "https://" + net.JoinHostPort(cmp.Or(t.EndpointHost(), fallback), port)
+}
+
+// EndpointHosts returns the hosts for CertNames under which clients reach the endpoint.
+func (t Tuning) EndpointHosts(region string) []string {
+	hosts := []string{addressText(t.EndpointAddress)}
+	if t.EndpointName == "" {
+		return hosts
+	}
+	for _, prefix := range []string{
+		"", "*.", "*.s3-website.", "*.s3-website-" + region + ".", "*.s3-website." + region + ".",
+		"*.s3-accesspoint." + region + ".",
+	} {
+		hosts = append(hosts, prefix+t.EndpointName)
+	}
+	return hosts
+}
+
+var accountID = regexp.MustCompile(`^[0-9]{12}$`)
+
+func (t *Tuning) setDomain(domain, account string, bad func(string) error) error {
+	domain = strings.ToLower(strings.TrimSuffix(domain, "."))
+	if len(domain) > 253 || !endpointName.MatchString(domain) || account != "" && !accountID.MatchString(account) {
+		return bad("a domain and an account ID, such as " + KeyDomainPrefix + "example.org=123456789012")
+	}
+	domains := map[string]fsm.AccountID{}
+	maps.Copy(domains, t.Domains)
+	if domains[domain] = fsm.AccountID(account); account == "" {
+		delete(domains, domain)
+	}
+	if t.Domains = domains; len(domains) == 0 {
+		t.Domains = nil // the same value as after decoding
+	}
+	return nil
+}
+
+// InEndpointZone reports whether a name without a trailing dot is the cluster's name or below it.
+func (t Tuning) InEndpointZone(name string) bool {
+	return t.EndpointName != "" && strings.HasSuffix("."+name, "."+t.EndpointName)
+}
+
+// escapedCapital matches the octal escapes of A to Z, which would give another account's domain a second spelling.
+var escapedCapital = regexp.MustCompile(`\\1(0[1-7]|[12][0-7]|3[0-2])`)
+
+// Publishes reports whether the cluster's name server answers for a hosted zone. All accounts share that server, so
+// a delegation cannot tell their zones apart, and the operator decides: a name belongs to the account with the most
+// specific assigned domain, or else to first, the cluster's initial account.
+func (t Tuning) Publishes(z fsm.HostedZone, first fsm.AccountID) bool {
+	name := strings.TrimSuffix(z.Name, ".")
+	if z.Private || t.EndpointName == "" || t.InEndpointZone(name) || escapedCapital.MatchString(name) {
+		return false
+	}
+	for ; name != ""; _, name, _ = strings.Cut(name, ".") {
+		if owner, ok := t.Domains[name]; ok {
+			return z.Account == owner
+		}
+	}
+	return z.Account == first
+}
+
+// CAFingerprint returns "sha256:" and the digest of the first certificate in ca, or "" if it has none.
+func CAFingerprint(ca []byte) string {
+	block, _ := pem.Decode(ca)
+	if block == nil {
+		return ""
+	}
+	return fmt.Sprintf("sha256:%x", sha256.Sum256(block.Bytes))
 }

@@ -34,6 +34,8 @@ type Tuning struct {
 	EndpointAddress netip.Addr `json:"endpoint_address,omitzero"`
 	// ImageMirror is the URL that replaces the publishers' sites for image pulls.
 	ImageMirror string `json:"image_mirror,omitempty"`
+	// Domains assigns domains to the accounts whose public hosted zones are served in them.
+	Domains map[string]fsm.AccountID `json:"domains,omitempty"`
 	// NATSURL is an external NATS that receives the events instead of the cluster's own.
 	NATSURL string `json:"nats_url,omitempty"`
 	// Issuer is the URL, https://HOST, by which external verifiers of accounts' identity tokens reach the AWS port.
@@ -123,6 +125,9 @@ func (t Tuning) Settings() [][2]string {
 		{"traces.percent", fraction(t.TracesShare)}, {"traces.url", t.TracesURL},
 		{"volumes.replace-after", duration(t.ReplaceAfter)}}
 	out = append(out, t.Compat.settings()...)
+	for _, domain := range slices.Sorted(maps.Keys(t.Domains)) {
+		out = append(out, [2]string{KeyDomainPrefix + domain, string(t.Domains[domain])})
+	}
 	for _, action := range slices.Sorted(maps.Keys(t.Throttle)) {
 		r := t.Throttle[action]
 		out = append(out, [2]string{"throttle." + action, strconv.FormatFloat(r.PerSecond, 'g', -1, 64) + "/" + strconv.Itoa(r.Burst)})
@@ -186,6 +191,9 @@ func (t *Tuning) Set(key, value string) error {
 	isNumber := err == nil && n >= 0
 	if action, ok := strings.CutPrefix(key, "throttle."); ok {
 		return t.setThrottle(action, value, bad)
+	}
+	if domain, ok := strings.CutPrefix(key, KeyDomainPrefix); ok {
+		return t.setDomain(domain, value, bad)
 	}
 	if strings.HasPrefix(key, "compat.") {
 		return t.Compat.set(key, value, bad)
@@ -319,7 +327,7 @@ func (t *Tuning) Set(key, value string) error {
 		}
 	default:
 		return fmt.Errorf("%w: unknown setting %q: expected one of audit.days, audit.keep, "+
-			"endpoint.address, endpoint.name, images.mirror, instances.cpu-baseline, "+
+			"endpoint.address, endpoint.domain.DOMAIN, endpoint.name, images.mirror, instances.cpu-baseline, "+
 			"instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, "+
 			"network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, "+
 			"traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)

@@ -38,6 +38,11 @@ type Bearers interface {
 
 // Config holds the parts of the node that the console asks. All fields are required.
 type Config struct {
+	// Endpoint returns About.Endpoint, which changes with the cluster's settings.
+	Endpoint func() string
+	// RedeemLink calls UseLink on another node.
+	RedeemLink func(ctx context.Context, node, secret string) (bool, error)
+
 	About   About
 	Users   Users
 	Keys    Keys
@@ -68,6 +73,12 @@ type Config struct {
 	Clock func() time.Time
 	Rand  io.Reader
 	Log   *slog.Logger
+}
+
+func (s *Server) about() About {
+	out := s.cfg.About
+	out.Endpoint = s.cfg.Endpoint()
+	return out
 }
 
 // About says where the console is. Everybody may know it.

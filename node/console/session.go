@@ -120,7 +120,7 @@ func (s *Server) fault(w http.ResponseWriter, err error) {
 func (s *Server) tellSession(w http.ResponseWriter, r *http.Request) {
 	c, err := s.callerOf(r)
 	if errors.Is(err, errNobody) {
-		answer(w, Session{About: s.cfg.About})
+		answer(w, Session{About: s.about()})
 		return
 	}
 	if err != nil {
@@ -131,7 +131,7 @@ func (s *Server) tellSession(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) sessionOf(ctx context.Context, c *principal.Caller) Session {
-	out := Session{About: s.cfg.About, Account: c.Account, ARN: c.ARN, User: c.UserName, Root: c.Root, Expires: c.Session.Expires}
+	out := Session{About: s.about(), Account: c.Account, ARN: c.ARN, User: c.UserName, Root: c.Root, Expires: c.Session.Expires}
 	switch {
 	case c.Root:
 		out.User = "root"
@@ -221,7 +221,7 @@ func (s *Server) noteFailure(ctx context.Context, c *principal.Caller, in SignIn
 func (s *Server) admit(ctx context.Context, in SignIn) (principal.Caller, error) {
 	switch {
 	case in.Link != "":
-		if !s.links.use(in.Link, s.cfg.Clock()) {
+		if !s.redeem(ctx, in.Link) {
 			return principal.Caller{}, errLink
 		}
 		return s.cfg.Root(ctx)
@@ -274,5 +274,5 @@ func (s *Server) begin(c *principal.Caller) (string, error) {
 // signOut has the browser forget the session.
 func (s *Server) signOut(w http.ResponseWriter, _ *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: cookieName, Path: "/", MaxAge: -1, Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
-	answer(w, Session{About: s.cfg.About})
+	answer(w, Session{About: s.about()})
 }

@@ -45,6 +45,7 @@ func Of(s admin.Status, now time.Time) []Problem {
 	d.volumeLogs()
 	d.absentGuests()
 	d.nodes()
+	d.endpoint()
 	d.notifications()
 	d.backups()
 	d.keys()

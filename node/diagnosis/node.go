@@ -141,6 +141,14 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 			"Assign the host a static address, run `hive config advertise=NEW-IP` there and restart the daemon.")
 	case admin.TroubleLease:
 		d.unleased(node, t)
+	case admin.TroubleFloating:
+		d.add(fmt.Sprintf("%s cannot hold the floating address: %s.", node, t.Cause),
+			"The endpoint cannot fail over to this node.",
+			"Connect the node to the address's network and run its daemon as root, or change endpoint.address.")
+	case admin.TroubleNameServer:
+		d.add(fmt.Sprintf("%s cannot answer DNS queries: %s.", node, t.Cause),
+			"Names that are delegated to the cluster may not resolve.",
+			"Run the daemon as root, and bind other DNS servers on the host to specific addresses (dnsmasq: bind-interfaces).")
 	case admin.TroubleBGP:
 		d.add(fmt.Sprintf("%s has no BGP session with %s.", node, t.Cause),
 			"The router may have no route to the public IP addresses of the node's instances.",

@@ -5,7 +5,6 @@
 package operator
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,7 +12,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"slices"
+	"net/netip"
 	"time"
 
 	"hive/fsm"
@@ -113,6 +112,8 @@ type Config struct {
 	Providers Providers
 	Keys      Keys                             // nil: nothing is told of keys
 	Tenants   func() (Compute, Objects, error) // the services that hold accounts' resources; an error until they run
+	// CheckFloating refuses a new floating address that is in use or that this host cannot hold.
+	CheckFloating func(netip.Addr) error
 	// LacksBaseline returns why the guests of a node cannot have a CPU baseline, or "".
 	LacksBaseline func(ctx context.Context, node fsm.NodeID, baseline string) (string, error)
 	// Move has a running instance go on on another node. tell gets how much of it has been copied, in percent. pause is how long the guest stood
@@ -215,11 +216,9 @@ func (o *Operator) operated(ctx context.Context, account fsm.AccountID, name str
 // FirstAccount returns the oldest account, which init created.
 func (s *Service) FirstAccount() (id fsm.AccountID, err error) {
 	err = s.cfg.Control.View(func(v *fsm.View) error {
-		all := fsm.Accounts(v, "")
-		if len(all) == 0 {
+		if id = fsm.FirstAccount(v); id == "" {
 			return errors.New("the cluster has no account")
 		}
-		id = slices.MinFunc(all, func(a, b fsm.Account) int { return cmp.Compare(a.Created, b.Created) }).ID
 		return nil
 	})
 	return id, err

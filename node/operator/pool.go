@@ -12,6 +12,7 @@ import (
 
 	"hive/fsm"
 	"hive/node/admin"
+	"hive/node/cluster"
 )
 
 // AddressPools returns the ranges of public addresses.
@@ -131,9 +132,14 @@ func (o *Operator) AddAddressPool(ctx context.Context, in admin.AddressPool) (ad
 		if err := o.checkPlace(d.View(), made); err != nil {
 			return err
 		}
+		c, _ := fsm.TheCluster(d.View())
+		settings, err := cluster.VerifyBundle(c.Settings.Bundle, c.SigningKey)
+		if err != nil {
+			return err
+		}
 		own, err := nodeAddresses(d.View())
-		if i := slices.IndexFunc(own, r.contains); err != nil || i >= 0 {
-			return cmp.Or(err, fmt.Errorf("%s contains a node's address: specify an unused range", made.Range))
+		if err := cmp.Or(err, r.checkOutside(settings.Tuning.EndpointAddress, own)); err != nil {
+			return err
 		}
 		fsm.AddressPools.Save(d, made.Range, made)
 		return nil
@@ -166,6 +172,11 @@ func nodeAddresses(v *fsm.View) (out []netip.Addr, err error) {
 			out = append(out, a.Addr().Unmap())
 		}
 	}
+	own, err := hostAddresses()
+	return append(out, own...), err
+}
+
+func hostAddresses() (out []netip.Addr, err error) {
 	all, err := net.InterfaceAddrs()
 	for _, a := range all {
 		if p, err := netip.ParsePrefix(a.String()); err == nil {

@@ -49,6 +49,9 @@ func (o *Operator) ChangeSettings(ctx context.Context, values []admin.Setting) (
 			return admin.Settings{}, err
 		}
 	}
+	if err := o.checkEndpoint(short, values); err != nil {
+		return admin.Settings{}, err
+	}
 	if err := o.checkBaseline(short, values); err != nil {
 		return admin.Settings{}, err
 	}

@@ -45,6 +45,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	} else if trouble := o.cfg.Blobs.Trouble(); trouble != nil {
 		warn("this node is rejecting writes: " + trouble.Error())
 	}
+	completeEndpoint(&out)
 	return out, nil
 }
 

@@ -74,7 +74,7 @@ func (s *Service) ListResourceRecordSets(ctx context.Context, c *principal.Calle
 		if !ok {
 			return noZone(in.HostedZoneId)
 		}
-		all := fsm.RecordSetKey(z.Account, z.ID, "", "")
+		all, server := fsm.RecordSetKey(z.Account, z.ID, "", ""), s.serverDomain(v, z)
 		first := fsm.RecordSet{Zone: z.ID, Name: from, Type: string(in.StartRecordType)}
 		first.SetID = aws.ToString(in.StartRecordIdentifier)
 		for key, r := range fsm.RecordSets.From(v, first.Key(z.Account)) {
@@ -86,7 +86,7 @@ func (s *Service) ListResourceRecordSets(ctx context.Context, c *principal.Calle
 				out.NextRecordIdentifier = recordOut(r).SetIdentifier
 				break
 			}
-			out.ResourceRecordSets = append(out.ResourceRecordSets, recordOut(r))
+			out.ResourceRecordSets = append(out.ResourceRecordSets, recordOut(r.ServedBy(server)))
 		}
 		return nil
 	})
@@ -104,6 +104,7 @@ func (s *Service) ChangeResourceRecordSets(ctx context.Context, c *principal.Cal
 			return err
 		}
 		b := batch{Draft: d, zone: z, sets: map[string]map[slot]*fsm.RecordSet{}, changed: map[string]*fsm.RecordSet{}}
+		b.server = s.serverDomain(d.View(), z)
 		var problems []string
 		for _, change := range in.ChangeBatch.Changes {
 			if problem := b.apply(change); problem != "" {
@@ -132,8 +133,9 @@ type slot struct{ kind, setID string }
 // batch applies changes to the record sets of a zone.
 type batch struct {
 	*fsm.Draft
-	zone fsm.HostedZone
-	sets map[string]map[slot]*fsm.RecordSet // by name
+	zone   fsm.HostedZone
+	server string                             // the domain of its name server
+	sets   map[string]map[slot]*fsm.RecordSet // by name
 	// changed has the record sets to write, by key; nil for a removed one.
 	changed map[string]*fsm.RecordSet
 }
@@ -144,7 +146,7 @@ func (b *batch) at(name string) map[slot]*fsm.RecordSet {
 	if have == nil {
 		have = map[slot]*fsm.RecordSet{}
 		for _, r := range fsm.RecordSets.Scan(b.View(), fsm.RecordSetKey(b.zone.Account, b.zone.ID, name, "")) {
-			have[slot{r.Type, r.SetID}] = &r
+			have[slot{r.Type, r.SetID}] = new(r.ServedBy(b.server))
 		}
 		b.sets[name] = have
 	}

@@ -1,5 +1,5 @@
 // Package route53 has the operations of Amazon Route 53 on hosted zones and their records. They decide from the replicated state and
-// record the decision. The name servers inside the VPCs answer from the same records (net/vpc, net/dns).
+// record the decision. The name servers answer from the same records (net/vpc, net/dns).
 package route53
 
 import (
@@ -25,12 +25,14 @@ import (
 // Service answers the operations of Route 53.
 type Service struct {
 	service.Env
-	steps *operation.Steps
+	// PublishedBy returns the cluster's name if its public name server answers for a zone, or else "". It may be nil.
+	PublishedBy func(*fsm.View, fsm.HostedZone) string
+	steps       *operation.Steps
 }
 
 // New returns a Service.
 func New(cfg service.Env) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, route53api.API().Service, refusals)}
+	return &Service{Env: cfg, steps: operation.NewSteps(cfg.Control, route53api.API().Service, refusals)}
 }
 
 var refusals = operation.Refusals{

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/route53"
@@ -18,8 +19,8 @@ import (
 const (
 	// maxZones is the number of hosted zones that an account can have, as in Route 53.
 	maxZones = 500
-	// NameServer is the name of the server that answers for every zone. Inside a VPC it resolves to the VPC's own name server.
-	NameServer = "ns.aws.internal."
+	// NameServer is the name server in a zone's stored records. Inside a VPC it resolves to the VPC's own.
+	NameServer = "ns." + fsm.InternalDomain + "."
 )
 
 func (s *Service) zoneOut(z fsm.HostedZone) *types.HostedZone {
@@ -37,12 +38,21 @@ func (s *Service) vpcOut(id fsm.VPCID) types.VPC {
 	return types.VPC{VPCId: aws.String(string(id)), VPCRegion: types.VPCRegion(s.Region)}
 }
 
+// serverDomain returns the domain of the name server that answers for a zone.
+func (s *Service) serverDomain(v *fsm.View, z fsm.HostedZone) string {
+	if s.PublishedBy == nil {
+		return fsm.InternalDomain
+	}
+	return cmp.Or(s.PublishedBy(v, z), fsm.InternalDomain)
+}
+
 // delegation returns the name servers of a public zone. A private one has none that it could be delegated to.
-func delegation(z fsm.HostedZone) *types.DelegationSet {
+func (s *Service) delegation(v *fsm.View, z fsm.HostedZone) *types.DelegationSet {
 	if z.Private {
 		return nil
 	}
-	return &types.DelegationSet{NameServers: []string{NameServer[:len(NameServer)-1]}}
+	server := fsm.NameServerOf(s.serverDomain(v, z))
+	return &types.DelegationSet{NameServers: []string{strings.TrimSuffix(server, ".")}}
 }
 
 // vpcOf returns the VPC of a request, which must be the caller's.
@@ -77,6 +87,7 @@ func (s *Service) CreateHostedZone(ctx context.Context, c *principal.Caller, in 
 		return nil, invalid("When you're creating a private hosted zone (when you specify true for PrivateZone), you must also specify values for VPCId and VPCRegion.")
 	}
 	var made fsm.HostedZone
+	var servers *types.DelegationSet
 	info, err := s.change(ctx, c, nil, func(d *fsm.Draft) error {
 		count := 0
 		for _, z := range fsm.HostedZones.Scan(d.View(), fsm.HostedZoneKey(account(c), "")) {
@@ -110,6 +121,7 @@ func (s *Service) CreateHostedZone(ctx context.Context, c *principal.Caller, in 
 			made.Sets++
 		}
 		fsm.HostedZones.Save(d, fsm.HostedZoneKey(made.Account, made.ID), made)
+		servers = s.delegation(d.View(), made)
 		return nil
 	})
 	if err != nil {
@@ -117,7 +129,7 @@ func (s *Service) CreateHostedZone(ctx context.Context, c *principal.Caller, in 
 	}
 	s.Log.InfoContext(ctx, "hosted zone created", "zone", made.ID, "name", name, "account", c.Account, "by", c.ARN)
 	return &sdk.CreateHostedZoneOutput{
-		ChangeInfo: info, DelegationSet: delegation(made), HostedZone: s.zoneOut(made), VPC: in.VPC,
+		ChangeInfo: info, DelegationSet: servers, HostedZone: s.zoneOut(made), VPC: in.VPC,
 		Location: aws.String("https://route53.amazonaws.com/2013-04-01/hostedzone/" + string(made.ID)),
 	}, nil
 }
@@ -176,7 +188,11 @@ func (s *Service) GetHostedZone(ctx context.Context, c *principal.Caller, in *sd
 	if err != nil {
 		return nil, err
 	}
-	out := &sdk.GetHostedZoneOutput{HostedZone: s.zoneOut(z), DelegationSet: delegation(z)}
+	out := &sdk.GetHostedZoneOutput{HostedZone: s.zoneOut(z)}
+	err = s.Control.View(func(v *fsm.View) error { out.DelegationSet = s.delegation(v, z); return nil })
+	if err != nil {
+		return nil, err
+	}
 	for _, id := range z.VPCs {
 		out.VPCs = append(out.VPCs, s.vpcOut(id))
 	}

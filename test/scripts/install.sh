@@ -97,6 +97,9 @@ case $target in
     guests
     need 'command -v ovs-vswitchd && command -v ovs-vsctl' openvswitch-switch # tests start their own; its service is not used
     need 'command -v bird' bird2 # a router for tests, which start their own; its service is not used
+    need 'command -v dig' bind9-dnsutils
+    need 'command -v unbound' unbound # a recursive resolver; tests start their own
+    need 'command -v dnsmasq' dnsmasq-base
     need 'command -v nbdinfo && command -v nbdcopy' libnbd-bin # clients of the volumes' server that are not ours
     need '/usr/bin/python3 -c "import nbd"' python3-libnbd
     need 'command -v qemu-img && command -v qemu-io' qemu-utils
