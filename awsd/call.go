@@ -25,6 +25,8 @@ const controlName = "s3control"
 // SDK, for all services alike; see protocol.ReadCall. The function as returns the caller, who has signed in elsewhere. A call passes the
 // same limits, permissions and audit trail as a signed request.
 //
+// POST /SERVICE/OPERATION/check only checks the caller's permissions for that input, and answers {}.
+//
 // The answer to a refused call is {"Code":…,"Message":…,"RequestId":…}.
 func (s *Server) Calls(as func(context.Context) (principal.Caller, error)) http.Handler {
 	f := s.newFront(nil)
@@ -41,6 +43,7 @@ func (s *Server) Calls(as func(context.Context) (principal.Caller, error)) http.
 
 func (x *exchange) answerCall(r *http.Request) error {
 	service, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	name, checkOnly := strings.CutSuffix(name, "/check")
 	known := x.chooseByName(service)
 	x.setID()
 	if !known || r.Method != http.MethodPost {
@@ -78,6 +81,9 @@ func (x *exchange) answerCall(r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if checkOnly {
+		return x.answerCheck(r.Context(), op, input)
+	}
 	x.tellBucket(input)
 	output, err := x.carryOut(r.Context(), op, handler, input)
 	if err != nil {
@@ -88,6 +94,25 @@ func (x *exchange) answerCall(r *http.Request) error {
 		return err
 	}
 	x.sendJSON(http.StatusOK, answer)
+	return nil
+}
+
+// answerCheck authorizes a call without running it. A denial is audited like that of the call itself, so that checks
+// are no way to probe permissions unnoticed.
+func (x *exchange) answerCheck(ctx context.Context, op *protocol.Operation, input any) error {
+	if err := x.service.API.Validate(op, input); err != nil {
+		return err
+	}
+	c := &protocol.Call{
+		Service: x.service.API.Service, Op: op.Name, Caller: x.caller, Input: input,
+		Access: x.service.access(x.caller, op.Name, input),
+	}
+	if c.Err = x.authorize(ctx, c); c.Err != nil {
+		_, end := x.Audit(ctx, c)
+		end()
+		return c.Err
+	}
+	x.sendJSON(http.StatusOK, []byte("{}"))
 	return nil
 }
 
