@@ -52,6 +52,7 @@ func (i instruments) LogLevel(ctx context.Context, node fsm.NodeID, ch admin.Log
 func (n *Node) observed(back time.Duration) admin.Observed {
 	now := time.Now()
 	out := admin.Observed{Node: n.cfg.Node, Slow: n.metrics.Slow.Since(now.Add(-back))}
+	out.Traffic = n.metrics.Traffic.History(now)
 	page, err := metrics.Text(n.scrape())
 	if err != nil {
 		out.Error = err.Error()

@@ -13,6 +13,7 @@ var buckets = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1
 // Registry holds the counters and histograms of a node. It is safe for concurrent use.
 type Registry struct {
 	Slow                             Slow
+	Traffic                          Traffic
 	RaftDisk, ObjectDisk, VolumeDisk *Disk
 	ProposalSeconds                  *prometheus.HistogramVec
 	FailedProposals                  *prometheus.CounterVec

@@ -42,4 +42,5 @@ func (r *Registry) ObserveRequest(req *Request) {
 	r.received.WithLabelValues(req.Service, op).Add(float64(max(req.In, 0)))
 	r.sent.WithLabelValues(req.Service, op).Add(float64(max(req.Out, 0)))
 	r.Slow.note(req)
+	r.Traffic.note(req)
 }

@@ -14,6 +14,8 @@ type Observed struct {
 	Metrics string            `json:"metrics,omitempty"` // as Prometheus reads them
 	Slow    []metrics.Request `json:"slow,omitempty"`    // the slowest first
 	Error   string            `json:"error,omitempty"`   // why the node could not be asked
+
+	Traffic []metrics.TrafficPoint `json:"traffic,omitempty"` // of the last hour
 }
 
 // LogLevelChange is the body of POST /v1/log-level.
