@@ -70,7 +70,7 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
-			t.Logf("%s", out)
+			t.Logf("%sCPU time: %v", out, cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
 		})
 	}
 	if ran[outageFlow] {
@@ -80,14 +80,15 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 		must(t, victim.Start())
 		must(t, c.Ready(soon(t)))
 	}
-	if l.terminateAll(t) == 0 && ran["instances"] {
-		t.Fatal("the browser has launched no instance")
+	out, err := l.via(1).DescribeInstances(soon(t), &ec2.DescribeInstancesInput{})
+	must(t, err)
+	if ran["instances"] || len(out.Reservations) > 0 {
+		l.terminateAll(t)
 	}
 }
 
 // terminateAll ends the instances of the lab's account, and waits until nothing of them and their networks is left.
-// It returns their number.
-func (l *lab) terminateAll(t *testing.T) int {
+func (l *lab) terminateAll(t *testing.T) {
 	t.Helper()
 	out, err := l.via(1).DescribeInstances(soon(t), &ec2.DescribeInstancesInput{})
 	must(t, err)
@@ -100,8 +101,8 @@ func (l *lab) terminateAll(t *testing.T) int {
 			}
 		}
 	}
-	if len(ids) > 0 {
-		l.endLast(t, ids...)
+	if len(ids) == 0 {
+		t.Fatal("the test has launched no instance")
 	}
-	return len(ids)
+	l.endLast(t, ids...)
 }

@@ -1,7 +1,8 @@
 // Users sign in with passwords and MFA codes, see what their policies allow, and a tenant sees nothing of the cluster.
+
 import { strict as assert } from 'node:assert';
 import { createHmac } from 'node:crypto';
-import { accessible, clean, flow, load, open, settled, shot, step, visit } from './lab';
+import { accessible, api, clean, flow, load, open, press, settled, shot, step, submit, visit, write } from './lab';
 
 // code is what an authenticator app shows (RFC 6238).
 function code(seed: string, step = Math.floor(Date.now() / 30_000)): string {
@@ -19,14 +20,22 @@ await flow(async (v) => {
 	const { page } = v;
 	const user = `ada-${Date.now()}`;
 	const account = (await page.locator('.who span').innerText()).trim();
+	const policy = (...Statement: object[]) => ({ Version: '2012-10-17', Statement });
+	const edit = (editor: string, statement: object) => ({
+		wrong: () => write(v, editor, policy({ ...statement, Effect: 'Maybe' })),
+		right: () => write(v, editor, policy(statement)),
+	});
 	await step(v, 'a user is made, with a password', async () => {
 		await open(v, '/access?new=1');
 		const dialog = page.getByRole('dialog');
 		await dialog.getByLabel('Name', { exact: true }).fill(user);
 		await dialog.getByLabel('Permissions policy', { exact: true }).selectOption('ReadOnlyAccess');
-		await dialog.getByLabel('Console password').fill('First-Password-1');
 		await accessible(v, 'the dialog for a user');
-		await dialog.getByRole('button', { name: 'Create' }).click();
+		await submit(v, 'Create user', {
+			wrong: { 'Console password': 'x' },
+			error: /password/i,
+			right: { 'Console password': 'First-Password-1' },
+		});
 		await page.getByRole('heading', { name: user, level: 1 }).waitFor();
 		await page.getByRole('link', { name: 'ReadOnlyAccess' }).waitFor();
 	});
@@ -38,28 +47,31 @@ await flow(async (v) => {
 		seed = await dialog.locator('code').innerText();
 		used = Math.floor(Date.now() / 30_000);
 		await dialog.getByLabel('MFA code 1').fill(code(seed, used - 1));
-		await dialog.getByLabel('MFA code 2').fill(code(seed, used));
 		await accessible(v, 'the dialog for an MFA device');
-		await dialog.getByRole('button', { name: 'Assign MFA device' }).click();
+		await submit(v, 'Assign MFA device', {
+			wrong: { 'MFA code 2': '000000' },
+			error: /code/i,
+			right: { 'MFA code 2': code(seed, used) },
+		});
 		await dialog.waitFor({ state: 'detached' });
 		await accessible(v, 'a user');
-		await shot(v, 'user');
+		await shot(v, 'user', true);
 	});
 	await step(v, 'a policy is written and simulated', async () => {
 		await page.getByRole('button', { name: 'Create inline policy' }).click();
 		const dialog = page.getByRole('dialog');
 		await dialog.getByLabel('Policy name').fill('no-secrets');
-		await dialog.getByRole('textbox', { name: 'Policy', exact: true }).click();
-		await page.keyboard.press('Control+a');
-		const statement = { Effect: 'Deny', Action: 's3:GetObject', Resource: 'arn:aws:s3:::secrets/*' };
-		await page.keyboard.insertText(JSON.stringify({ Version: '2012-10-17', Statement: [statement] }, null, 1));
-		await dialog.getByRole('button', { name: 'Save' }).click();
+		await submit(
+			v,
+			'Save changes',
+			edit('Policy', { Effect: 'Deny', Action: 's3:GetObject', Resource: 'arn:aws:s3:::secrets/*' }),
+		);
 		await dialog.waitFor({ state: 'detached' });
 		await open(v, '/access?tab=simulator');
 		await page.getByLabel('Principal', { exact: true }).selectOption({ label: `Users: ${user}` });
 		await page.getByLabel('Actions').fill('s3:GetObject, s3:ListBucket');
 		await page.getByLabel('Resource').fill('arn:aws:s3:::secrets/plan');
-		await page.getByRole('button', { name: 'Run simulation' }).click();
+		await submit(v, 'Run simulation');
 		await page.getByRole('row', { name: /s3:GetObject denied/ }).waitFor();
 		await page.getByRole('row', { name: /s3:ListBucket allowed/ }).waitFor();
 		await accessible(v, 'the simulator');
@@ -97,15 +109,103 @@ await flow(async (v) => {
 		await p.getByRole('dialog').getByRole('button', { name: 'Create bucket' }).click();
 		await p.getByText(/not authorized|Access Denied/).waitFor();
 	});
+	await step(guest, 'a deletion that lacks its last permission removes nothing', async () => {
+		const PolicyDocument = JSON.stringify(policy({ Effect: 'Allow', Action: 'iam:DeleteAccessKey', Resource: '*' }));
+		await api(v, 'iam/PutUserPolicy', { UserName: user, PolicyName: 'keys', PolicyDocument });
+		await api(v, 'iam/CreateUser', { UserName: 'robot' });
+		await api(v, 'iam/CreateAccessKey', { UserName: 'robot' });
+		await open(guest, '/access/users/robot');
+		await press(guest, 'Delete user');
+		await guest.page.getByRole('dialog').getByRole('button', { name: 'Delete user' }).click();
+		await guest.page.getByText(/not authorized.*iam:DeleteUser/).waitFor();
+		assert.equal((await api(v, 'iam/ListAccessKeys', { UserName: 'robot' })).AccessKeyMetadata?.length, 1);
+	});
 	await guest.context.close();
 	await step(v, 'removing a policy or an MFA device asks first', async () => {
 		await open(v, `/access/users/${user}`);
 		for (const name of ['Delete no-secrets', 'Detach ReadOnlyAccess', /^Remove arn:.*:mfa/]) {
 			await page.getByRole('button', { name }).click();
-			await page.getByRole('dialog').getByRole('button', { name: 'Remove', exact: true }).click();
+			await submit(v, 'Remove', { refuse: /(UserPolicy|DeleteVirtualMFADevice)$/ });
 			await page.getByRole('dialog').waitFor({ state: 'detached' });
 			await page.getByRole('button', { name }).waitFor({ state: 'detached' });
 		}
+	});
+	await step(v, 'a policy is created and edited beyond five versions', async () => {
+		await open(v, '/access?tab=policies');
+		await press(v, 'Create policy');
+		await submit(v, 'Save changes', { wrong: { 'Policy name': 'a b' }, right: { 'Policy name': 'readers' } });
+		const PolicyDocument = JSON.stringify(policy({ Effect: 'Allow', Action: 's3:Get*', Resource: '*' }));
+		const PolicyArn = `arn:aws:iam::${account}:policy/readers`;
+		for (let n = 2; n <= 5; n++) {
+			await api(v, 'iam/CreatePolicyVersion', { PolicyArn, PolicyDocument });
+		}
+		await submit(v, 'Save changes', edit('Policy', { Effect: 'Allow', Action: 's3:List*', Resource: '*' }));
+		const { Versions = [] } = await api(v, 'iam/ListPolicyVersions', { PolicyArn });
+		assert.deepEqual(Versions.map((x) => x.VersionId).sort(), ['v1', 'v3', 'v4', 'v5', 'v6']);
+		await shot(v, 'policy');
+	});
+	await step(v, 'a group gets the policy and a member', async () => {
+		await open(v, '/access?tab=groups');
+		await press(v, 'Create group');
+		await submit(v, 'Create group', { wrong: { Name: 'a b' }, right: { Name: 'staff' } });
+		await press(v, 'Attach policy');
+		await submit(v, 'Attach policy', { right: { Policy: 'readers' } });
+		await shot(v, 'group');
+		await open(v, `/access/users/${user}`);
+		await submit(v, 'Add to group', { right: { 'Add to group': 'staff' } });
+		await press(v, 'Remove from staff');
+		await submit(v, 'Remove');
+	});
+	await step(v, 'tags, keys and the password of a user are changed', async () => {
+		await press(v, 'Manage tags');
+		await submit(v, 'Save changes', { wrong: { 'Value 1': 'ops' }, error: 'no key', right: { 'Key 1': 'team' } });
+		await page.getByText('team = ops').waitFor();
+		await press(v, 'Create access key');
+		await press(v, /^Deactivate key/);
+		await submit(v, 'Deactivate key');
+		await press(v, /^Delete AKIA/);
+		await submit(v, 'Delete');
+		await submit(v, 'Set password', { wrong: { 'New password': 'x' }, right: { 'New password': 'Third-Password-3' } });
+		await press(v, 'Disable console access');
+		await submit(v, 'Disable console access');
+		await page.getByText('The user has no password.').waitFor();
+	});
+	await step(v, 'a role is created, edited and deleted', async () => {
+		await open(v, '/access?tab=roles');
+		await press(v, 'Create role');
+		await submit(v, 'Create role', { right: { Name: 'builder' }, refuse: /AddRoleToInstanceProfile$/ });
+		await submit(
+			v,
+			'Save changes',
+			edit('Trust policy', { Effect: 'Allow', Action: 'sts:AssumeRole', Principal: { AWS: account } }),
+		);
+		await shot(v, 'role');
+		await press(v, 'Delete role');
+		await submit(v, 'Delete role', { refuse: /DeleteRole$/ });
+	});
+	await step(v, 'a deletion that fails at its last step is undone', async () => {
+		await api(v, 'iam/AddUserToGroup', { GroupName: 'staff', UserName: 'robot' });
+		await open(v, '/access/groups/staff');
+		await page.getByRole('link', { name: 'readers' }).click();
+		await press(v, 'Delete policy');
+		await submit(v, 'Delete policy', {
+			wrong: {},
+			refuse: /DeletePolicy$/,
+			right: async () =>
+				assert.equal((await api(v, 'iam/ListAttachedGroupPolicies', { GroupName: 'staff' })).AttachedPolicies?.length, 1),
+		});
+		await open(v, '/access/groups/staff');
+		await press(v, 'Delete group');
+		await submit(v, 'Delete group', { refuse: /DeleteGroup$/ });
+		await open(v, '/access/users/robot');
+		await press(v, 'Delete user');
+		await submit(v, 'Delete user', { refuse: /DeleteUser$/ });
+	});
+	await step(v, 'the audit trail has the denied check', async () => {
+		await open(v, '/access?tab=trail');
+		await submit(v, 'Search events', { right: { 'Lookup attribute': 'Username', Value: user }, refuse: /LookupEvents$/ });
+		await page.getByRole('row', { name: /DeleteUser.*AccessDenied/ }).waitFor();
+		await shot(v, 'trail');
 	});
 	await step(v, 'an account is made for a tenant', async () => {
 		await open(v, '/cluster?tab=accounts');

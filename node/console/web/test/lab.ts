@@ -6,12 +6,14 @@
 //   HIVE_PATIENCE      how long the browser waits for something, in ms; a minute by default
 //   HIVE_PAGES          directory with pages to use in place of the node's, while one works on them
 // Chromium drops its requests when this host gains or loses an interface, as it does for instances. test/browser_test.go hides those from it.
+
 import { strict as assert } from 'node:assert';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import axe from 'axe-core';
 import { type Browser, type BrowserContext, chromium, type Locator, type Page, type Route } from 'playwright-core';
+import type { Operations } from '../src/api.gen';
 
 export const env = (name: string): string => {
 	const value = process.env[name];
@@ -28,6 +30,7 @@ async function start(): Promise<Browser> {
 		executablePath: env('HIVE_CHROMIUM'),
 		args: [
 			'--no-sandbox',
+			'--disable-gpu', // an emulated GPU costs more than drawing without one
 			'--disable-dev-shm-usage',
 			'--disable-background-networking',
 			// Pages of HIVE_PAGES have no address, so the browser would not let them open a WebSocket to a local one.
@@ -55,6 +58,7 @@ export async function visit(options: { width?: number; height?: number; dark?: b
 		ignoreHTTPSErrors: true,
 		viewport: { width: options.width ?? 1280, height: options.height ?? 860 },
 		colorScheme: options.dark ? 'dark' : 'light',
+		reducedMotion: 'reduce', // spinners would be redrawn 60 times a second
 		permissions: ['clipboard-read', 'clipboard-write'],
 	});
 	context.setDefaultTimeout(patience);
@@ -87,10 +91,11 @@ const types: Record<string, string> = {
 };
 
 async function pagesFrom(context: BrowserContext, dir: string): Promise<void> {
+	let policy: string | undefined;
 	await context.route(/^https:\/\/[^/]+\/(?!-\/)/, async (route) => {
 		const name = new URL(route.request().url()).pathname.slice(1);
 		const file = name && existsSync(join(dir, `${name}.gz`)) ? name : 'index.html';
-		const policy = (await route.fetch({ url: env('HIVE_CONSOLE') })).headers()['content-security-policy'] ?? '';
+		policy ??= (await route.fetch({ url: env('HIVE_CONSOLE') })).headers()['content-security-policy'] ?? '';
 		await route.fulfill({
 			body: gunzipSync(readFileSync(join(dir, `${file}.gz`))),
 			contentType: types[extname(file)] ?? 'text/plain',
@@ -131,23 +136,30 @@ export async function settled(v: Visit): Promise<void> {
 }
 
 // shot keeps a picture of the page.
-export async function shot(v: Visit, name: string): Promise<void> {
+export async function shot(v: Visit, name: string, fullPage = false): Promise<void> {
 	const dir = process.env.HIVE_SHOTS;
 	if (dir) {
 		mkdirSync(dir, { recursive: true });
-		await v.page.screenshot({ path: join(dir, `${name}.png`) });
+		await v.page.screenshot({ path: join(dir, `${name}.png`), fullPage });
 	}
 }
 
-// accessible looks for what keeps people from using the page: WCAG 2.2, AA.
-export async function accessible(v: Visit, name: string): Promise<void> {
-	await v.page.evaluate(axe.source);
-	const found = await v.page.evaluate(async () => {
-		const run = (window as unknown as { axe: typeof axe }).axe.run;
-		const tags = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
-		const result = await run(document, { runOnly: { type: 'tag', values: tags } });
+declare global {
+	interface Window {
+		axe: typeof axe;
+	}
+}
+
+// accessible looks for what keeps people from using the page: WCAG 2.2, AA, or only the given rules of axe.
+export async function accessible(v: Visit, name: string, rules?: string[]): Promise<void> {
+	if (!(await v.page.evaluate(() => 'axe' in window))) {
+		await v.page.evaluate(axe.source);
+	}
+	const tags = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
+	const found = await v.page.evaluate(async (runOnly) => {
+		const result = await window.axe.run(document, { runOnly, resultTypes: ['violations'] });
 		return result.violations.map((x) => `${x.id}: ${x.help}: ${x.nodes.map((n) => n.html.slice(0, 200)).join(' | ')}`);
-	});
+	}, rules ?? tags);
 	assert.deepEqual(found, [], `${name} is not accessible`);
 }
 
@@ -219,16 +231,21 @@ export async function submit(v: Visit, action: string, { wrong, error, right, re
 			...[...f.querySelectorAll('input')].map((e) => (e.type === 'checkbox' ? e.checked : e.value)),
 			...[...f.querySelectorAll('select'), ...f.querySelectorAll('textarea')].map((e) => e.value),
 		]);
+	let refused = false;
 	const refuser = (route: Route) => {
 		const url = route.request().url();
-		const reads = route.request().method() === 'GET' || /\/(Describe|Get|List|Head|Lookup)\w*$|\/-\/policy$/.test(url);
-		return (refuse ? refuse.test(url) : !reads)
-			? route.fulfill({ headers: { 'Hive-Status': '503' }, json: { Code: 'ServiceUnavailable', Message: refusal } })
-			: route.fallback();
+		const reads = route.request().method() === 'GET' || /\/(Describe|Get|List|Head|Lookup)\w*$|\/-\/policy$|\/check$/.test(url);
+		if (refused || !(refuse ? refuse.test(url) : !reads)) {
+			return route.fallback();
+		}
+		refused = !reads; // a change is refused only once, since the form's undo may need the same operation
+		return route.fulfill({ headers: { 'Hive-Status': '503' }, json: { Code: 'ServiceUnavailable', Message: refusal } });
 	};
 	const refusing = !wrong || refuse !== undefined;
 
 	await enter(wrong ?? right);
+	await form.locator('button[type=submit]:enabled').waitFor();
+	await form.locator('.loading').waitFor({ state: 'detached' });
 	const entered = await values();
 	const invalid = await form.evaluate((f) => f.querySelector('input:invalid, select:invalid, textarea:invalid')?.outerHTML);
 	assert.equal(invalid, undefined, 'the browser would not submit this input');
@@ -242,6 +259,7 @@ export async function submit(v: Visit, action: string, { wrong, error, right, re
 	}
 	const expected = error ?? (refusing ? refusal : /\w/);
 	assert(typeof expected === 'string' ? shown.includes(expected) : expected.test(shown), `not ${expected}: ${shown}`);
+	assert.doesNotMatch(shown, /could not be undone/);
 	assert.deepEqual(await values(), entered, 'the form lost its input');
 
 	await enter(wrong && right);
@@ -250,6 +268,47 @@ export async function submit(v: Visit, action: string, { wrong, error, right, re
 	await page.waitForFunction((f) => !f?.isConnected || !f.querySelector('[aria-busy]'), element);
 	const left = await element?.evaluate((f) => f.isConnected && f.querySelector(':scope > [role=alert]')?.textContent);
 	assert(!left, `the retry failed: ${left}`);
+}
+
+// press clicks the first button with this name.
+export async function press(v: Visit, name: string | RegExp): Promise<void> {
+	await v.page.getByRole('button', { name, exact: true }).first().click();
+}
+
+// choose picks an item of the Actions menu.
+export async function choose(v: Visit, name: string): Promise<void> {
+	await v.page.locator('main .menu > button').click();
+	await v.page.getByRole('menuitem', { name }).click();
+}
+
+// write replaces the text of a JSON editor.
+export async function write(v: Visit, name: string, doc: unknown): Promise<void> {
+	await v.page.getByRole('textbox', { name, exact: true }).click();
+	await v.page.keyboard.press('Control+a');
+	await v.page.keyboard.insertText(JSON.stringify(doc));
+}
+
+// api calls an operation as the signed-in user, to prepare a step or to check its result.
+export async function api<K extends keyof Operations>(
+	v: Visit,
+	op: K,
+	input: Operations[K]['in'],
+): Promise<Operations[K]['out']> {
+	return JSON.parse(await request(v, 'POST', `/-/api/${op}`, JSON.stringify(input)));
+}
+
+// request sends a request from the page, and returns the body of the response.
+export function request(v: Visit, method: string, path: string, body: string): Promise<string> {
+	return v.page.evaluate(
+		async ({ path, ...init }) => {
+			const response = await fetch(path, { ...init, headers: { 'Content-Type': 'application/json' } });
+			if (!response.ok) {
+				throw new Error(`${path}: ${await response.text()}`);
+			}
+			return response.text();
+		},
+		{ method, path, body },
+	);
 }
 
 // flow runs a whole test file: it signs in, and closes the browser at the end.

@@ -28,6 +28,9 @@ const pages = [
 	'/cluster?tab=versions',
 ];
 
+// The dark theme changes only colors.
+const colorRules = ['color-contrast', 'link-in-text-block'];
+
 try {
 	for (const [name, options] of [
 		['light', {}],
@@ -47,7 +50,7 @@ try {
 				assert.equal(await v.page.locator('.notice.bad').count(), 0, await v.page.locator('main').innerText());
 				const wide = await v.page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
 				assert(wide <= 0, `${path} is ${wide} pixels wider than the window`);
-				await accessible(v, `${path}, ${name}`);
+				await accessible(v, `${path}, ${name}`, name === 'dark' ? colorRules : undefined);
 			});
 		}
 		await open(v, '/');
@@ -55,8 +58,10 @@ try {
 			.getByRole('link', { name: /in use/ })
 			.first()
 			.waitFor();
-		await v.page.waitForTimeout(6000); // the charts have two values then
-		await shot(v, `overview-${name}`);
+		await settled(v);
+		await v.page.locator('.feed li', { hasText: 'ConsoleLogin' }).first().waitFor(); // from before the page was opened
+		await v.page.getByText('No data yet').first().waitFor({ state: 'detached' });
+		await shot(v, `overview-${name}`, true);
 		await v.context.close();
 	}
 	const v = await visit();

@@ -1,4 +1,5 @@
 import { call, every } from '../lib/api';
+import { type Change, change } from '../lib/changes';
 
 // Entity is what policies are attached to.
 export interface Entity {
@@ -22,24 +23,20 @@ export async function attachedTo({ kind, name }: Entity, signal?: AbortSignal): 
 	return all.map((p) => ({ name: p.PolicyName ?? '', arn: p.PolicyArn ?? '' }));
 }
 
-export async function attach({ kind, name }: Entity, PolicyArn: string): Promise<void> {
-	if (kind === 'user') {
-		await call('iam/AttachUserPolicy', { UserName: name, PolicyArn });
-	} else if (kind === 'group') {
-		await call('iam/AttachGroupPolicy', { GroupName: name, PolicyArn });
-	} else {
-		await call('iam/AttachRolePolicy', { RoleName: name, PolicyArn });
-	}
+export function attach({ kind, name }: Entity, PolicyArn: string): Change {
+	return kind === 'user'
+		? change('iam/AttachUserPolicy', { UserName: name, PolicyArn })
+		: kind === 'group'
+			? change('iam/AttachGroupPolicy', { GroupName: name, PolicyArn })
+			: change('iam/AttachRolePolicy', { RoleName: name, PolicyArn });
 }
 
-export async function detach({ kind, name }: Entity, PolicyArn: string): Promise<void> {
-	if (kind === 'user') {
-		await call('iam/DetachUserPolicy', { UserName: name, PolicyArn });
-	} else if (kind === 'group') {
-		await call('iam/DetachGroupPolicy', { GroupName: name, PolicyArn });
-	} else {
-		await call('iam/DetachRolePolicy', { RoleName: name, PolicyArn });
-	}
+export function detach({ kind, name }: Entity, PolicyArn: string): Change {
+	return kind === 'user'
+		? change('iam/DetachUserPolicy', { UserName: name, PolicyArn })
+		: kind === 'group'
+			? change('iam/DetachGroupPolicy', { GroupName: name, PolicyArn })
+			: change('iam/DetachRolePolicy', { RoleName: name, PolicyArn });
 }
 
 // inlineOf returns the names of the policies that belong to the entity alone.
@@ -62,34 +59,20 @@ export async function inline({ kind, name }: Entity, PolicyName: string): Promis
 	return readable(out.PolicyDocument);
 }
 
-export async function putInline({ kind, name }: Entity, PolicyName: string, PolicyDocument: string): Promise<void> {
-	if (kind === 'user') {
-		await call('iam/PutUserPolicy', { UserName: name, PolicyName, PolicyDocument });
-	} else if (kind === 'group') {
-		await call('iam/PutGroupPolicy', { GroupName: name, PolicyName, PolicyDocument });
-	} else {
-		await call('iam/PutRolePolicy', { RoleName: name, PolicyName, PolicyDocument });
-	}
+export function putInline({ kind, name }: Entity, PolicyName: string, PolicyDocument: string): Change {
+	return kind === 'user'
+		? change('iam/PutUserPolicy', { UserName: name, PolicyName, PolicyDocument })
+		: kind === 'group'
+			? change('iam/PutGroupPolicy', { GroupName: name, PolicyName, PolicyDocument })
+			: change('iam/PutRolePolicy', { RoleName: name, PolicyName, PolicyDocument });
 }
 
-export async function deleteInline({ kind, name }: Entity, PolicyName: string): Promise<void> {
-	if (kind === 'user') {
-		await call('iam/DeleteUserPolicy', { UserName: name, PolicyName });
-	} else if (kind === 'group') {
-		await call('iam/DeleteGroupPolicy', { GroupName: name, PolicyName });
-	} else {
-		await call('iam/DeleteRolePolicy', { RoleName: name, PolicyName });
-	}
-}
-
-// bare takes away everything that keeps an entity from being deleted.
-export async function bare(e: Entity): Promise<void> {
-	for (const p of await attachedTo(e)) {
-		await detach(e, p.arn);
-	}
-	for (const p of await inlineOf(e)) {
-		await deleteInline(e, p);
-	}
+export function deleteInline({ kind, name }: Entity, PolicyName: string): Change {
+	return kind === 'user'
+		? change('iam/DeleteUserPolicy', { UserName: name, PolicyName })
+		: kind === 'group'
+			? change('iam/DeleteGroupPolicy', { GroupName: name, PolicyName })
+			: change('iam/DeleteRolePolicy', { RoleName: name, PolicyName });
 }
 
 // readable returns a document as IAM answers it, in lines.

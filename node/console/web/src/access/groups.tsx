@@ -9,8 +9,8 @@ import { Button, Card, Empty, Failure, Page } from '../ui/basic';
 import { Confirm, Dialog } from '../ui/dialog';
 import { Form, Text } from '../ui/form';
 import { Table } from '../ui/table';
-import { bare } from './entity';
 import { Permissions } from './permissions';
+import { removeGroup } from './remove';
 
 export function Groups() {
 	const list = useLoad((signal) => every('iam/ListGroups', {}, 'Groups', signal), []);
@@ -66,7 +66,7 @@ export function Groups() {
 }
 
 export function Group({ name }: { name: string }) {
-	const members = useLoad(async (signal) => (await call('iam/GetGroup', { GroupName: name }, signal)).Users ?? [], [name]);
+	const members = useLoad((signal) => every('iam/GetGroup', { GroupName: name }, 'Users', signal), [name]);
 	const [ending, setEnding] = useState(false);
 	return (
 		<Page
@@ -96,15 +96,11 @@ export function Group({ name }: { name: string }) {
 					action={access.deleteGroup}
 					close={() => setEnding(false)}
 					act={async () => {
-						for (const u of members.data ?? []) {
-							await call('iam/RemoveUserFromGroup', { GroupName: name, UserName: u.UserName ?? '' });
-						}
-						await bare({ kind: 'group', name });
-						await call('iam/DeleteGroup', { GroupName: name });
+						await removeGroup(name);
 						go('/access?tab=groups');
 					}}
 				>
-					<p>{access.noGroupsHint}</p>
+					<p>{access.deleteGroupAsk}</p>
 				</Confirm>
 			)}
 		</Page>

@@ -59,7 +59,7 @@ export function Permissions({ of }: { of: Entity }) {
 							class="icon-button"
 							disabled={act.busy}
 							aria-label={access.detach(p.name)}
-							onClick={() => remove(access.detach(p.name), () => detach(of, p.arn))}
+							onClick={() => remove(access.detach(p.name), detach(of, p.arn).run)}
 						>
 							<Trash2 size={14} aria-hidden="true" />
 						</button>
@@ -79,7 +79,7 @@ export function Permissions({ of }: { of: Entity }) {
 							class="icon-button"
 							disabled={act.busy}
 							aria-label={`${words.delete} ${name}`}
-							onClick={() => remove(`${words.delete} ${name}`, () => deleteInline(of, name))}
+							onClick={() => remove(`${words.delete} ${name}`, deleteInline(of, name).run)}
 						>
 							<Trash2 size={14} aria-hidden="true" />
 						</button>
@@ -91,7 +91,7 @@ export function Permissions({ of }: { of: Entity }) {
 				<AttachPolicy
 					close={() => setAttaching(false)}
 					act={async (arn) => {
-						await attach(of, arn);
+						await attach(of, arn).run();
 						have.reload();
 					}}
 				/>
@@ -101,7 +101,10 @@ export function Permissions({ of }: { of: Entity }) {
 					{...writing}
 					close={() => setWriting(undefined)}
 					save={async (name, text) => {
-						await putInline(of, name, text);
+						if (!writing.name && (await inlineOf(of)).includes(name)) {
+							throw new Error(access.inlineExists(name));
+						}
+						await putInline(of, name, text).run();
 						have.reload();
 					}}
 				/>

@@ -1,6 +1,6 @@
 import { Plus, Trash2 } from 'lucide-preact';
 import { useState } from 'preact/hooks';
-import { call, every } from '../lib/api';
+import { ApiError, call, every } from '../lib/api';
 import { useAction, useLoad } from '../lib/load';
 import { go, path } from '../lib/router';
 import { access, words } from '../text';
@@ -12,6 +12,7 @@ import { PolicyProblem, usePolicyCheck } from '../ui/policy';
 import { Table } from '../ui/table';
 import { readable } from './entity';
 import { firstPolicy, WritePolicy } from './permissions';
+import { removePolicy } from './remove';
 
 const isAWS = (arn: string | undefined) => arn?.startsWith('arn:aws:iam::aws:') ?? false;
 
@@ -94,27 +95,36 @@ export function Policy({ arn }: { arn: string }) {
 					title={`${words.delete} ${now.data?.name}`}
 					action={access.deletePolicy}
 					close={() => setEnding(false)}
-					act={() => remove(arn)}
+					act={() => removePolicy(arn).then(() => go('/access?tab=policies'))}
 				>
-					<p>{arn}</p>
+					<p>{access.deletePolicyAsk}</p>
 				</Confirm>
 			)}
 		</Page>
 	);
 }
 
-const mostVersions = 5; // that IAM keeps of a policy
+// addVersion makes a document the default version. The oldest version is deleted only after IAM has refused the new one
+// for the number of versions, so an invalid document costs none.
+async function addVersion(PolicyArn: string, PolicyDocument: string): Promise<void> {
+	const create = () => call('iam/CreatePolicyVersion', { PolicyArn, PolicyDocument, SetAsDefault: true });
+	try {
+		await create();
+	} catch (e) {
+		if (!(e instanceof ApiError && e.code === 'LimitExceeded' && /version/i.test(e.message))) {
+			throw e;
+		}
+		const oldest = (await every('iam/ListPolicyVersions', { PolicyArn }, 'Versions')).findLast((v) => !v.IsDefaultVersion);
+		await call('iam/DeletePolicyVersion', { PolicyArn, VersionId: oldest?.VersionId ?? '' });
+		await create();
+	}
+}
 
 function Document({ arn, text, done }: { arn: string; text: string; done: () => void }) {
 	const [doc, set] = useState(text);
 	const problem = usePolicyCheck(isAWS(arn) ? undefined : doc, 'identity');
 	const save = useAction(async () => {
-		const versions = await every('iam/ListPolicyVersions', { PolicyArn: arn }, 'Versions');
-		const oldest = versions.filter((v) => !v.IsDefaultVersion).at(-1);
-		if (versions.length >= mostVersions && oldest) {
-			await call('iam/DeletePolicyVersion', { PolicyArn: arn, VersionId: oldest.VersionId ?? '' });
-		}
-		await call('iam/CreatePolicyVersion', { PolicyArn: arn, PolicyDocument: doc, SetAsDefault: true });
+		await addVersion(arn, doc);
 		done();
 	});
 	if (isAWS(arn)) {
@@ -132,24 +142,4 @@ function Document({ arn, text, done }: { arn: string; text: string; done: () => 
 			</Form>
 		</Card>
 	);
-}
-
-async function remove(PolicyArn: string): Promise<void> {
-	const used = await call('iam/ListEntitiesForPolicy', { PolicyArn });
-	for (const u of used.PolicyUsers ?? []) {
-		await call('iam/DetachUserPolicy', { PolicyArn, UserName: u.UserName ?? '' });
-	}
-	for (const g of used.PolicyGroups ?? []) {
-		await call('iam/DetachGroupPolicy', { PolicyArn, GroupName: g.GroupName ?? '' });
-	}
-	for (const r of used.PolicyRoles ?? []) {
-		await call('iam/DetachRolePolicy', { PolicyArn, RoleName: r.RoleName ?? '' });
-	}
-	for (const v of await every('iam/ListPolicyVersions', { PolicyArn }, 'Versions')) {
-		if (!v.IsDefaultVersion) {
-			await call('iam/DeletePolicyVersion', { PolicyArn, VersionId: v.VersionId ?? '' });
-		}
-	}
-	await call('iam/DeletePolicy', { PolicyArn });
-	go('/access?tab=policies');
 }

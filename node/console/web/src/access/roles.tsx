@@ -1,6 +1,7 @@
 import { Plus, Trash2 } from 'lucide-preact';
 import { useState } from 'preact/hooks';
 import { call, every, session } from '../lib/api';
+import { apply, change } from '../lib/changes';
 import { time } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { go, path } from '../lib/router';
@@ -11,8 +12,9 @@ import { Choice, Form, Text } from '../ui/form';
 import { JSONEditor } from '../ui/lazy';
 import { PolicyProblem, usePolicyCheck } from '../ui/policy';
 import { Table } from '../ui/table';
-import { bare, readable } from './entity';
+import { readable } from './entity';
 import { Permissions } from './permissions';
+import { removeRole } from './remove';
 
 export function Roles() {
 	const list = useLoad((signal) => every('iam/ListRoles', {}, 'Roles', signal), []);
@@ -68,11 +70,16 @@ function NewRole({ close }: { close: () => void }) {
 	const [doc, setDoc] = useState(known.ec2 ?? '');
 	const problem = usePolicyCheck(doc, 'trust');
 	const make = useAction(async () => {
-		await call('iam/CreateRole', { RoleName: name, AssumeRolePolicyDocument: doc });
+		const role = { RoleName: name };
+		const profile = { InstanceProfileName: name };
+		const changes = [change('iam/CreateRole', { ...role, AssumeRolePolicyDocument: doc }, change('iam/DeleteRole', role))];
 		if (who === 'ec2') {
-			await call('iam/CreateInstanceProfile', { InstanceProfileName: name });
-			await call('iam/AddRoleToInstanceProfile', { InstanceProfileName: name, RoleName: name });
+			changes.push(
+				change('iam/CreateInstanceProfile', profile, change('iam/DeleteInstanceProfile', profile)),
+				change('iam/AddRoleToInstanceProfile', { ...profile, ...role }),
+			);
 		}
+		await apply(changes);
 		go(path('access', 'roles', name));
 	});
 	return (
@@ -138,26 +145,13 @@ export function Role({ name }: { name: string }) {
 					title={`${words.delete} ${name}`}
 					action={access.deleteRole}
 					close={() => setEnding(false)}
-					act={() => remove(name)}
+					act={() => removeRole(name).then(() => go('/access?tab=roles'))}
 				>
-					<p>{access.noRolesHint}</p>
+					<p>{access.deleteRoleAsk}</p>
 				</Confirm>
 			)}
 		</Page>
 	);
-}
-
-async function remove(RoleName: string): Promise<void> {
-	for (const p of await every('iam/ListInstanceProfilesForRole', { RoleName }, 'InstanceProfiles')) {
-		const InstanceProfileName = p.InstanceProfileName ?? '';
-		await call('iam/RemoveRoleFromInstanceProfile', { InstanceProfileName, RoleName });
-		if (InstanceProfileName === RoleName) {
-			await call('iam/DeleteInstanceProfile', { InstanceProfileName });
-		}
-	}
-	await bare({ kind: 'role', name: RoleName });
-	await call('iam/DeleteRole', { RoleName });
-	go('/access?tab=roles');
 }
 
 function Trust({ name, text, done }: { name: string; text: string; done: () => void }) {

@@ -1,10 +1,11 @@
 import { useState } from 'preact/hooks';
 import type { CloudtrailEvent } from '../api.gen';
 import { call } from '../lib/api';
+import { get } from '../lib/doc';
 import { time } from '../lib/format';
 import { useLoad } from '../lib/load';
 import { access } from '../text';
-import { Badge, Button, Empty, Failure } from '../ui/basic';
+import { Badge, Button, Empty } from '../ui/basic';
 import { Dialog } from '../ui/dialog';
 import { Choice, Form, Text } from '../ui/form';
 import { JSONEditor } from '../ui/lazy';
@@ -53,6 +54,7 @@ export function Trail() {
 			<Form
 				action={access.search}
 				busy={found.loading}
+				error={found.error}
 				send={() => {
 					setPages(1);
 					setSearch({ by, text, days: Number(days) });
@@ -69,9 +71,9 @@ export function Trail() {
 					/>
 				</div>
 			</Form>
-			<Failure of={found.error} />
 			<Table
 				label={access.trail}
+				partial
 				rows={found.data?.events ?? (found.error ? [] : undefined)}
 				id={(e) => e.EventId ?? ''}
 				empty={<Empty title={access.noEvents} />}
@@ -114,6 +116,5 @@ export function Trail() {
 }
 
 function errorOf(e: CloudtrailEvent): string {
-	const event = JSON.parse(e.CloudTrailEvent ?? '{}') as { errorCode?: string };
-	return event.errorCode ?? '';
+	return String(get(JSON.parse(e.CloudTrailEvent ?? '{}'), 'errorCode') ?? '');
 }

@@ -2,6 +2,7 @@ import { Plus, Trash2, X } from 'lucide-preact';
 import { useState } from 'preact/hooks';
 import type { IamAccessKey } from '../api.gen';
 import { attempt, call, every } from '../lib/api';
+import { apply, change } from '../lib/changes';
 import { time } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { go, path } from '../lib/router';
@@ -10,8 +11,8 @@ import { Button, Card, Copied, Facts, Failure, Loading, Page, State } from '../u
 import { Confirm, Dialog, useConfirm } from '../ui/dialog';
 import { Choice, Form, Text, Tick } from '../ui/form';
 import { TagEditor } from '../ui/tags';
-import { bare } from './entity';
 import { Permissions } from './permissions';
+import { deviceRemoval, removeUser } from './remove';
 import { NewKey } from './users';
 
 type Loaded = Awaited<ReturnType<typeof load>>;
@@ -63,18 +64,18 @@ export function User({ name }: { name: string }) {
 						/>
 						<TagEditor
 							tags={u.user?.Tags ?? []}
-							save={async (tags) => {
-								const gone = (u.user?.Tags ?? []).filter((t) => !tags.some((n) => n.Key === t.Key)).map((t) => t.Key ?? '');
-								if (gone.length > 0) {
-									await call('iam/UntagUser', { UserName: name, TagKeys: gone });
-								}
-								await call('iam/TagUser', { UserName: name, Tags: tags });
+							save={async (Tags, TagKeys) => {
+								const restore = change('iam/TagUser', { UserName: name, Tags: u.user?.Tags ?? [] });
+								await apply([
+									...(TagKeys.length > 0 ? [change('iam/UntagUser', { UserName: name, TagKeys }, restore)] : []),
+									...(Tags.length > 0 ? [change('iam/TagUser', { UserName: name, Tags })] : []),
+								]);
 								now.reload();
 							}}
 						/>
 					</Card>
 					<Permissions of={{ kind: 'user', name }} />
-					<div class="grid">
+					<div class="halves">
 						<Membership name={name} u={u} done={now.reload} />
 						<Keys name={name} u={u} done={now.reload} />
 						<SignIn name={name} u={u} done={now.reload} />
@@ -88,7 +89,7 @@ export function User({ name }: { name: string }) {
 					action={access.deleteUser}
 					close={() => setEnding(false)}
 					act={async () => {
-						await remove(name, u);
+						await removeUser(name);
 						go('/access');
 					}}
 				>
@@ -97,24 +98,6 @@ export function User({ name }: { name: string }) {
 			)}
 		</Page>
 	);
-}
-
-async function remove(UserName: string, u: Loaded): Promise<void> {
-	for (const g of u.groups) {
-		await call('iam/RemoveUserFromGroup', { GroupName: g.GroupName ?? '', UserName });
-	}
-	for (const k of u.keys) {
-		await call('iam/DeleteAccessKey', { UserName, AccessKeyId: k.AccessKeyId ?? '' });
-	}
-	for (const d of u.mfa) {
-		await call('iam/DeactivateMFADevice', { UserName, SerialNumber: d.SerialNumber ?? '' });
-		await call('iam/DeleteVirtualMFADevice', { SerialNumber: d.SerialNumber ?? '' });
-	}
-	if (u.profile) {
-		await call('iam/DeleteLoginProfile', { UserName });
-	}
-	await bare({ kind: 'user', name: UserName });
-	await call('iam/DeleteUser', { UserName });
 }
 
 interface PartProps {
@@ -138,10 +121,9 @@ function Membership({ name, u, done }: PartProps) {
 			warning: access.groupWarning,
 			act: () => call('iam/RemoveUserFromGroup', { GroupName, UserName: name }),
 		});
-	const chosen = group || (others[0]?.GroupName ?? '');
+	const chosen = (others.find((g) => g.GroupName === group) ?? others[0])?.GroupName ?? '';
 	return (
 		<Card title={access.memberOf}>
-			<Failure of={act.error} />
 			{dialog}
 			{u.groups.length === 0 && <p class="quiet">{words.none}</p>}
 			<ul class="plain-list">
@@ -160,7 +142,7 @@ function Membership({ name, u, done }: PartProps) {
 				))}
 			</ul>
 			{others.length > 0 && (
-				<Form action={access.join} busy={act.busy} send={() => void act.run(chosen)}>
+				<Form action={access.join} busy={act.busy} error={act.error} send={() => void act.run(chosen)}>
 					<Choice label={access.join} value={chosen} set={set} options={others.map((g) => g.GroupName ?? '')} />
 				</Form>
 			)}
@@ -174,11 +156,18 @@ function Keys({ name, u, done }: PartProps) {
 		setMade((await call('iam/CreateAccessKey', { UserName: name })).AccessKey);
 		done();
 	});
-	const act = useAction(async (AccessKeyId: string, Status: 'Active' | 'Inactive') => {
-		await call('iam/UpdateAccessKey', { UserName: name, AccessKeyId, Status });
+	const act = useAction(async (AccessKeyId: string) => {
+		await call('iam/UpdateAccessKey', { UserName: name, AccessKeyId, Status: 'Active' });
 		done();
 	});
 	const [confirm, dialog] = useConfirm(done);
+	const deactivate = (AccessKeyId: string) =>
+		confirm({
+			title: `${access.deactivate} ${AccessKeyId}`,
+			action: access.deactivate,
+			warning: access.deactivateWarning,
+			act: () => call('iam/UpdateAccessKey', { UserName: name, AccessKeyId, Status: 'Inactive' }),
+		});
 	const erase = (AccessKeyId: string) =>
 		confirm({
 			title: `${words.delete} ${AccessKeyId}`,
@@ -204,7 +193,7 @@ function Keys({ name, u, done }: PartProps) {
 					<li key={k.AccessKeyId} class="row">
 						<code>{k.AccessKeyId}</code>
 						<State of={k.Status} />
-						<Button kind="quiet" onClick={() => void act.run(k.AccessKeyId ?? '', k.Status === 'Active' ? 'Inactive' : 'Active')}>
+						<Button kind="quiet" onClick={() => void (k.Status === 'Active' ? deactivate : act.run)(k.AccessKeyId ?? '')}>
 							{`${k.Status === 'Active' ? access.deactivate : access.activate}`}
 							<span class="hidden"> {k.AccessKeyId}</span>
 						</Button>
@@ -232,26 +221,25 @@ function SignIn({ name, u, done }: PartProps) {
 		set('');
 		done();
 	});
-	const take = useAction(async () => {
-		await call('iam/DeleteLoginProfile', { UserName: name });
-		done();
-	});
+	const [confirm, dialog] = useConfirm(done);
+	const disable = () =>
+		confirm({
+			title: access.takePassword,
+			action: access.takePassword,
+			warning: access.passwordWarning,
+			act: () => call('iam/DeleteLoginProfile', { UserName: name }),
+		});
 	return (
 		<Card title={access.signIn}>
 			<p>{u.profile ? access.hasPassword : access.noPassword}</p>
-			<Form
-				action={words.save}
-				busy={save.busy}
-				error={save.error ?? take.error}
-				disabled={!password}
-				send={() => void save.run()}
-			>
+			<Form action={access.savePassword} busy={save.busy} error={save.error} disabled={!password} send={() => void save.run()}>
 				<Text label={access.setPassword} type="password" autocomplete="new-password" value={password} set={set} />
 				<Tick label={access.resetHint} value={reset} set={setReset} />
 			</Form>
+			{dialog}
 			{u.profile && (
 				<div>
-					<Button kind="quiet" busy={take.busy} onClick={() => void take.run()}>
+					<Button kind="quiet" onClick={disable}>
 						{access.takePassword}
 					</Button>
 				</div>
@@ -268,10 +256,7 @@ function Devices({ name, u, done }: PartProps) {
 			title: `${words.remove} ${SerialNumber.split('/').pop()}`,
 			action: words.remove,
 			warning: access.mfaWarning,
-			act: async () => {
-				await call('iam/DeactivateMFADevice', { UserName: name, SerialNumber });
-				await call('iam/DeleteVirtualMFADevice', { SerialNumber });
-			},
+			act: () => apply(deviceRemoval(name, SerialNumber)),
 		});
 	return (
 		<Card
@@ -299,20 +284,30 @@ function Devices({ name, u, done }: PartProps) {
 					</li>
 				))}
 			</ul>
-			{making && <NewDevice name={name} close={() => setMaking(false)} done={done} />}
+			{making && <NewDevice name={name} device={freeDeviceName(name, u)} close={() => setMaking(false)} done={done} />}
 		</Card>
 	);
 }
 
-function NewDevice({ name, close, done }: { name: string; close: () => void; done: () => void }) {
+// freeDeviceName returns a name that none of the user's MFA devices has.
+function freeDeviceName(user: string, u: Loaded): string {
+	const taken = u.mfa.map((d) => d.SerialNumber?.split('/').pop());
+	let name = user;
+	for (let n = 2; taken.includes(name); n++) {
+		name = `${user}-${n}`;
+	}
+	return name;
+}
+
+function NewDevice({ name, device, close, done }: { name: string; device: string; close: () => void; done: () => void }) {
 	const made = useLoad(async () => {
 		// A device that was made and never enabled is of no use to anybody.
 		for (const old of (await call('iam/ListVirtualMFADevices', { AssignmentStatus: 'Unassigned' })).VirtualMFADevices ?? []) {
-			if (old.SerialNumber?.endsWith(`:mfa/${name}`)) {
+			if (old.SerialNumber?.endsWith(`:mfa/${device}`)) {
 				await call('iam/DeleteVirtualMFADevice', { SerialNumber: old.SerialNumber });
 			}
 		}
-		return (await call('iam/CreateVirtualMFADevice', { VirtualMFADeviceName: name })).VirtualMFADevice;
+		return (await call('iam/CreateVirtualMFADevice', { VirtualMFADeviceName: device })).VirtualMFADevice;
 	}, [name]);
 	const [one, setOne] = useState('');
 	const [two, setTwo] = useState('');

@@ -2,6 +2,7 @@ import { Plus } from 'lucide-preact';
 import { useState } from 'preact/hooks';
 import type { IamAccessKey } from '../api.gen';
 import { call, every } from '../lib/api';
+import { apply, change } from '../lib/changes';
 import { time } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { go, path, place, query } from '../lib/router';
@@ -69,18 +70,24 @@ function NewUser({ close }: { close: () => void }) {
 	const [withKey, setWithKey] = useState(false);
 	const [key, setKey] = useState<IamAccessKey>();
 	const make = useAction(async () => {
-		await call('iam/CreateUser', { UserName: name });
-		if (policy) {
-			await call('iam/AttachUserPolicy', { UserName: name, PolicyArn: `arn:aws:iam::aws:policy/${policy}` });
-		}
+		const user = { UserName: name };
+		const changes = [change('iam/CreateUser', user, change('iam/DeleteUser', user))];
 		if (password) {
-			await call('iam/CreateLoginProfile', { UserName: name, Password: password, PasswordResetRequired: reset });
+			const profile = { ...user, Password: password, PasswordResetRequired: reset };
+			changes.push(change('iam/CreateLoginProfile', profile, change('iam/DeleteLoginProfile', user)));
+		}
+		if (policy) {
+			const attachment = { ...user, PolicyArn: `arn:aws:iam::aws:policy/${policy}` };
+			changes.push(change('iam/AttachUserPolicy', attachment, change('iam/DetachUserPolicy', attachment)));
 		}
 		if (withKey) {
-			setKey((await call('iam/CreateAccessKey', { UserName: name })).AccessKey);
-			return;
+			const run = async () => setKey((await call('iam/CreateAccessKey', user)).AccessKey);
+			changes.push({ ...change('iam/CreateAccessKey', user), run });
 		}
-		go(path('access', 'users', name));
+		await apply(changes);
+		if (!withKey) {
+			go(path('access', 'users', name));
+		}
 	});
 	return (
 		<Dialog title={access.newUser} close={close}>

@@ -2,7 +2,8 @@ import { Plus, Trash2 } from 'lucide-preact';
 import { useState } from 'preact/hooks';
 import type { Ec2KeyPairInfo } from '../api.gen';
 import { call } from '../lib/api';
-import { time } from '../lib/format';
+import { apply, deletion } from '../lib/changes';
+import { base64, time } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { instances, words } from '../text';
 import { Button, Empty, Failure, Notice, Page } from '../ui/basic';
@@ -78,9 +79,7 @@ export default function KeyPairs() {
 					action={instances.deleteKeyPair}
 					close={() => setEnding(false)}
 					act={async () => {
-						for (const k of chosen) {
-							await call('ec2/DeleteKeyPair', { KeyPairId: k.KeyPairId ?? '' });
-						}
+						await apply(chosen.map(({ KeyPairId }) => deletion('ec2/DeleteKeyPair', { KeyPairId })));
 						list.reload();
 					}}
 				>
@@ -91,13 +90,13 @@ export default function KeyPairs() {
 	);
 }
 
-function NewKeyPair({ close, done }: { close: () => void; done: (saved: boolean) => void }) {
+export function NewKeyPair({ close, done }: { close: () => void; done: (saved: boolean, name: string) => void }) {
 	const [name, setName] = useState('');
 	const [key, setKey] = useState('');
 	const make = useAction(async () => {
 		if (key.trim()) {
-			await call('ec2/ImportKeyPair', { KeyName: name, PublicKeyMaterial: btoa(key.trim()) });
-			done(false);
+			await call('ec2/ImportKeyPair', { KeyName: name, PublicKeyMaterial: base64(key.trim()) });
+			done(false, name);
 			return;
 		}
 		const made = await call('ec2/CreateKeyPair', { KeyName: name, KeyType: 'ed25519' });
@@ -106,7 +105,7 @@ function NewKeyPair({ close, done }: { close: () => void; done: (saved: boolean)
 		link.download = `${name}.pem`;
 		link.click();
 		URL.revokeObjectURL(link.href);
-		done(true);
+		done(true, name);
 	});
 	return (
 		<Dialog title={instances.newKeyPair} close={close}>

@@ -1,21 +1,24 @@
 import { useMemo, useState } from 'preact/hooks';
-import type { Ec2Image, Ec2InstanceTypeInfo } from '../api.gen';
+import type { Ec2Image } from '../api.gen';
 import { attempt, call, every, type In } from '../lib/api';
+import { withUndo } from '../lib/changes';
 import { awsCommand, quoted } from '../lib/commands';
-import { bytes } from '../lib/format';
+import { base64 } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { go, place } from '../lib/router';
 import { instances } from '../text';
-import { Card, Copied, Empty, Failure, LinkButton, Loading, Page } from '../ui/basic';
+import { Button, Card, Copied, Empty, Failure, LinkButton, Loading, Page } from '../ui/basic';
 import { Area, Choice, Form, Text, Tick } from '../ui/form';
-import { label, nameOf, nameTag, runs } from './data';
+import { label, listTypes, nameOf, nameTag, runs, typeName } from './data';
+import { NewKeyPair } from './keypairs';
+import { ensureSSHGroup, sshGroup } from './ssh';
 import { terraform } from './terraform';
 
 // What there is to choose from.
 async function choices(signal: AbortSignal) {
 	const [own, types, keys, vpcs, subnets, groups] = await Promise.all([
 		every('ec2/DescribeImages', {}, 'Images', signal),
-		every('ec2/DescribeInstanceTypes', {}, 'InstanceTypes', signal),
+		listTypes(signal),
 		attempt('ec2/DescribeKeyPairs', {}, signal),
 		every('ec2/DescribeVpcs', {}, 'Vpcs', signal),
 		every('ec2/DescribeSubnets', {}, 'Subnets', signal),
@@ -23,20 +26,15 @@ async function choices(signal: AbortSignal) {
 	]);
 	return {
 		images: own.filter((i) => i.State === 'available'),
-		types: types.sort(bySize),
+		types,
 		keys: keys?.KeyPairs ?? [],
 		vpcs,
-		subnets,
+		subnets: subnets.sort((a, b) => (a.AvailabilityZone ?? '').localeCompare(b.AvailabilityZone ?? '')),
 		groups,
 	};
 }
 
 type Choices = Awaited<ReturnType<typeof choices>>;
-
-const memory = (t: Ec2InstanceTypeInfo) => t.MemoryInfo?.SizeInMiB ?? 0;
-const vcpus = (t: Ec2InstanceTypeInfo) => t.VCpuInfo?.DefaultVCpus ?? 0;
-const bySize = (a: Ec2InstanceTypeInfo, b: Ec2InstanceTypeInfo) =>
-	memory(a) - memory(b) || vcpus(a) - vcpus(b) || (a.InstanceType ?? '').localeCompare(b.InstanceType ?? '');
 
 export function Launch() {
 	const found = useLoad(choices, []);
@@ -65,7 +63,9 @@ function Wizard({ from }: { from: Choices }) {
 	const types = from.types.filter((t) => runs(t, chosen?.Architecture));
 	const [wanted, setType] = useState('t3.micro');
 	const type = (types.find((t) => t.InstanceType === wanted) ?? types[0])?.InstanceType ?? '';
-	const [key, setKey] = useState(from.keys[0]?.KeyName ?? '');
+	const [keys, setKeys] = useState(from.keys.map((k) => k.KeyName ?? ''));
+	const [key, setKey] = useState(keys[0] ?? '');
+	const [creatingKey, setCreatingKey] = useState(false);
 	const [vpc, setVPC] = useState((from.vpcs.find((v) => v.IsDefault) ?? from.vpcs[0])?.VpcId ?? '');
 	const subnets = from.subnets.filter((s) => s.VpcId === vpc);
 	const groups = from.groups.filter((g) => g.VpcId === vpc);
@@ -78,7 +78,7 @@ function Wizard({ from }: { from: Choices }) {
 	const [count, setCount] = useState('1');
 	const [template, setTemplate] = useState('');
 
-	const ssh = group ? undefined : groups.find((g) => g.GroupName === openGroup)?.GroupId;
+	const ssh = group ? undefined : groups.find((g) => g.GroupName === sshGroup.GroupName)?.GroupId;
 	const makesGroup = !group && open && !ssh;
 	const entry = group || (open && ssh);
 	const input = useMemo((): In<'ec2/RunInstances'> => {
@@ -94,28 +94,27 @@ function Wizard({ from }: { from: Choices }) {
 			...(Object.keys(disk).length
 				? { BlockDeviceMappings: [{ DeviceName: chosen?.RootDeviceName ?? '/dev/sda1', Ebs: disk }] }
 				: {}),
-			...(script ? { UserData: btoa(String.fromCharCode(...new TextEncoder().encode(script))) } : {}),
+			...(script ? { UserData: base64(script) } : {}),
+			Monitoring: { Enabled: true }, // the charts then start after one minute instead of five
 			...nameTag(name, 'instance', 'volume'),
 		};
 	}, [image, type, count, key, subnet, subnets[0]?.SubnetId, entry, size, encrypted, script, name, chosen]);
 
-	const launch = useAction(async () => {
-		const ready = { ...input };
-		if (makesGroup) {
-			ready.SecurityGroupIds = [await makeGroup(vpc)];
-		}
-		if (template) {
-			const { MinCount: _, MaxCount: __, TagSpecifications, ...data } = ready;
-			await call('ec2/CreateLaunchTemplate', {
-				LaunchTemplateName: template,
-				LaunchTemplateData: { ...data, TagSpecifications } as never,
-			});
-		}
-		const out = await call('ec2/RunInstances', ready);
-		const first = out.Instances?.[0]?.InstanceId;
-		go(out.Instances?.length === 1 && first ? `/instances/${first}` : '/instances');
-	});
-	const shown = types.find((t) => t.InstanceType === type);
+	const launch = useAction(() =>
+		withUndo(async (onFailure) => {
+			const ready = { ...input };
+			if (!group && open) {
+				ready.SecurityGroupIds = [await ensureSSHGroup(vpc, onFailure)];
+			}
+			if (template) {
+				await call('ec2/CreateLaunchTemplate', { LaunchTemplateName: template, LaunchTemplateData: templateData(ready) });
+				onFailure(() => call('ec2/DeleteLaunchTemplate', { LaunchTemplateName: template }));
+			}
+			const out = await call('ec2/RunInstances', ready);
+			const first = out.Instances?.[0]?.InstanceId;
+			go(out.Instances?.length === 1 && first ? `/instances/${first}` : '/instances');
+		}),
+	);
 	return (
 		<div class="two">
 			<Form action={instances.launchNow} busy={launch.busy} error={launch.error} send={() => void launch.run()}>
@@ -131,18 +130,18 @@ function Wizard({ from }: { from: Choices }) {
 						label={instances.type}
 						value={type}
 						set={setType}
-						options={types.map((t) => [
-							t.InstanceType ?? '',
-							`${t.InstanceType} – ${instances.typeHint(vcpus(t), bytes(memory(t) * 1048576))}`,
-						])}
-						hint={shown && instances.typeHint(vcpus(shown), bytes(memory(shown) * 1048576))}
+						options={types.map((t) => [t.InstanceType ?? '', typeName(t)])}
 					/>
 					<Choice
 						label={instances.key}
 						value={key}
 						set={setKey}
-						options={[['', instances.newKey], ...from.keys.map((k): [string, string] => [k.KeyName ?? '', k.KeyName ?? ''])]}
+						hint={!key && instances.noKeyHint}
+						options={[['', instances.newKey], ...keys]}
 					/>
+					<div>
+						<Button onClick={() => setCreatingKey(true)}>{instances.newKeyPair}</Button>
+					</div>
 					<Text label={instances.howMany} type="number" min={1} max={100} value={count} set={setCount} required />
 				</Card>
 				<Card title={instances.where}>
@@ -176,16 +175,28 @@ function Wizard({ from }: { from: Choices }) {
 				<Card title={instances.storage}>
 					<Text label={instances.rootSize} hint={instances.rootSizeHint} type="number" min={1} value={size} set={setSize} />
 					<Tick label={instances.encrypted} value={encrypted} set={setEncrypted} />
+				</Card>
+				<Card title={instances.advanced}>
 					<Area label={instances.userData} hint={instances.userDataHint} value={script} set={setScript} />
 					<Text label={instances.template} hint={instances.templateHint} value={template} set={setTemplate} />
 				</Card>
 			</Form>
+			{creatingKey && (
+				<NewKeyPair
+					close={() => setCreatingKey(false)}
+					done={(_, created) => {
+						setKeys([...keys, created]);
+						setKey(created);
+						setCreatingKey(false);
+					}}
+				/>
+			)}
 			<div class="stack aside">
 				<Card title={instances.review}>
 					<Copied block text={makesGroup ? withGroup(input, vpc) : awsCommand('ec2/RunInstances', input)} />
 				</Card>
 				<Card title={instances.terraform}>
-					<Copied block text={terraform(input, script, makesGroup ? { ...group22, VpcId: vpc } : undefined)} />
+					<Copied block text={terraform(input, script, makesGroup ? { ...sshGroup, VpcId: vpc } : undefined)} />
 				</Card>
 			</div>
 		</div>
@@ -194,17 +205,11 @@ function Wizard({ from }: { from: Choices }) {
 
 const imageName = (i: Ec2Image) => label(i.Name || nameOf(i), i.ImageId);
 
-// The group that lets everybody reach SSH.
-const openGroup = 'ssh';
-const group22 = { GroupName: openGroup, Description: 'SSH from everywhere' };
-
-async function makeGroup(vpc: string): Promise<string> {
-	const made = await call('ec2/CreateSecurityGroup', { ...group22, VpcId: vpc });
-	await call('ec2/AuthorizeSecurityGroupIngress', {
-		GroupId: made.GroupId ?? '',
-		IpPermissions: [{ IpProtocol: 'tcp', FromPort: 22, ToPort: 22, IpRanges: [{ CidrIp: '0.0.0.0/0' }] }],
-	});
-	return made.GroupId ?? '';
+// templateData converts a launch to a template. A template names its subnet and groups in a network interface.
+function templateData(input: In<'ec2/RunInstances'>): In<'ec2/CreateLaunchTemplate'>['LaunchTemplateData'] {
+	const { ImageId, InstanceType, KeyName, BlockDeviceMappings, UserData, TagSpecifications, Monitoring } = input;
+	const NetworkInterfaces = [{ DeviceIndex: 0, SubnetId: input.SubnetId, Groups: input.SecurityGroupIds }];
+	return { ImageId, InstanceType, KeyName, BlockDeviceMappings, UserData, TagSpecifications, Monitoring, NetworkInterfaces };
 }
 
 // withGroup returns the commands that make the group, and launch instances in it.
@@ -212,7 +217,7 @@ function withGroup(input: In<'ec2/RunInstances'>, vpc: string): string {
 	const variable = '$group';
 	const launch = awsCommand('ec2/RunInstances', { ...input, SecurityGroupIds: [variable] });
 	return [
-		`group=$(${awsCommand('ec2/CreateSecurityGroup', { ...group22, VpcId: vpc })} \\\n  --query GroupId --output text)`,
+		`group=$(${awsCommand('ec2/CreateSecurityGroup', { ...sshGroup, VpcId: vpc })} \\\n  --query GroupId --output text)`,
 		`aws ec2 authorize-security-group-ingress --group-id "${variable}" --protocol tcp --port 22 --cidr 0.0.0.0/0`,
 		launch.replace(quoted(variable), () => `"${variable}"`),
 	].join('\n');

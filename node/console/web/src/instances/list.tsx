@@ -7,8 +7,8 @@ import { useAction, useLoad } from '../lib/load';
 import { path } from '../lib/router';
 import { instances, words } from '../text';
 import { Empty, Failure, LinkButton, Page, State } from '../ui/basic';
-import { Confirm } from '../ui/dialog';
-import { Menu } from '../ui/menu';
+import { Confirm, useConfirm } from '../ui/dialog';
+import { Menu, type MenuItem } from '../ui/menu';
 import { type Column, Table } from '../ui/table';
 import { Tabs } from '../ui/tabs';
 import { listInstances, nameOf, ofEC2 } from './data';
@@ -79,24 +79,42 @@ function All() {
 }
 
 // Actions starts, stops and ends instances.
-export function Actions({ of, done }: { of: Ec2Instance[]; done: () => void }) {
+export function Actions({ of, more = [], done }: { of: Ec2Instance[]; more?: MenuItem[]; done: () => void }) {
 	const [ending, setEnding] = useState(false);
 	const InstanceIds = of.map((i) => i.InstanceId ?? '');
 	const states = of.map((i) => i.State?.Name);
-	const act = useAction(async (what: 'start' | 'stop' | 'reboot') => {
-		const op = { start: 'ec2/StartInstances', stop: 'ec2/StopInstances', reboot: 'ec2/RebootInstances' } as const;
-		await call(op[what], { InstanceIds });
-		done();
-	});
+	const inState = (state: string) => of.filter((i) => i.State?.Name === state);
+	const input = (state: string) => ({ InstanceIds: inState(state).map((i) => i.InstanceId ?? '') });
+	const start = useAction(() => call('ec2/StartInstances', input('stopped')).then(done));
+	const [confirm, dialog] = useConfirm(done);
+	const running = inState('running')
+		.map((i) => nameOf(i) || i.InstanceId)
+		.join(', ');
+	const stop = () =>
+		confirm({
+			title: instances.stop,
+			action: instances.stop,
+			warning: instances.stopAsk(running),
+			act: () => call('ec2/StopInstances', input('running')),
+		});
+	const reboot = () =>
+		confirm({
+			title: instances.reboot,
+			action: instances.reboot,
+			warning: instances.rebootAsk(running),
+			act: () => call('ec2/RebootInstances', input('running')),
+		});
 	return (
 		<div class="row">
-			<Failure of={act.error} />
+			<Failure of={start.error} />
+			{dialog}
 			<Menu
 				label={of.length > 1 ? `${words.actions}: ${instances.count(of.length)}` : words.actions}
 				items={[
-					{ name: instances.start, icon: Play, disabled: !states.includes('stopped'), act: () => void act.run('start') },
-					{ name: instances.stop, icon: Power, disabled: !states.includes('running'), act: () => void act.run('stop') },
-					{ name: instances.reboot, icon: RotateCw, disabled: !states.includes('running'), act: () => void act.run('reboot') },
+					{ name: instances.start, icon: Play, disabled: !states.includes('stopped'), act: () => void start.run() },
+					{ name: instances.stop, icon: Power, disabled: !states.includes('running'), act: stop },
+					{ name: instances.reboot, icon: RotateCw, disabled: !states.includes('running'), act: reboot },
+					...more,
 					{ name: instances.terminate, icon: Trash2, danger: true, act: () => setEnding(true) },
 				]}
 			/>

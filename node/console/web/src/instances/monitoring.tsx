@@ -1,17 +1,17 @@
 import { call } from '../lib/api';
-import { bytes } from '../lib/format';
+import { bytes, number } from '../lib/format';
 import { useLoad } from '../lib/load';
 import { instances } from '../text';
 import { Card, Empty, Failure, Loading } from '../ui/basic';
 import { Chart } from '../ui/lazy';
 
 const hours = 3;
-const period = 300; // seconds between values
 
 // The metrics of an instance. Those of CloudWatch that count bytes are sums over a period.
 const metrics = ['CPUUtilization', 'NetworkIn', 'NetworkOut', 'EBSReadBytes', 'EBSWriteBytes'] as const;
 
-export function Monitoring({ id }: { id: string }) {
+export function Monitoring({ id, detailed }: { id: string; detailed: boolean }) {
+	const period = detailed ? 60 : 300; // seconds between values
 	const values = useLoad(
 		async (signal) => {
 			const out = await call(
@@ -39,7 +39,7 @@ export function Monitoring({ id }: { id: string }) {
 			};
 			return { times: times.map((t) => Date.parse(t) / 1000), lines: Object.fromEntries(metrics.map((m) => [m, line(m)])) };
 		},
-		[id],
+		[id, period],
 		{ every: 60_000 },
 	);
 	if (!values.data) {
@@ -47,19 +47,19 @@ export function Monitoring({ id }: { id: string }) {
 	}
 	const { times, lines } = values.data;
 	if (times.length === 0) {
-		return <Empty title={instances.noMetrics} />;
+		return <Empty title={instances.noMetrics(period / 60)} />;
 	}
 	const rate = (name: string) => (lines[name] ?? []).map((v) => (v === null ? null : v / period));
 	const perSecond = (n: number) => `${bytes(n)}/s`;
 	const common = { times, span: hours * 3600 };
 	return (
-		<div class="grid">
+		<div class="stack">
 			<Card title={instances.processor}>
 				<Chart
 					{...common}
 					label={instances.processor}
 					series={[{ name: instances.processor, values: lines.CPUUtilization ?? [] }]}
-					unit={(n) => `${Math.round(n)}%`}
+					unit={(n) => `${number(n)}%`}
 				/>
 			</Card>
 			<Card title={instances.traffic}>

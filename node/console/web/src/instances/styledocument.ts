@@ -48,7 +48,7 @@ export function styleDocument(): Document {
 
 // withStyles runs what makes elements with the page's own document, past styleDocument.
 export function withStyles(act: () => void): void {
-	document.createElement = create as typeof document.createElement;
+	document.createElement = create;
 	try {
 		act();
 	} finally {

@@ -61,7 +61,7 @@ export function Templates() {
 						list.reload();
 					}}
 				>
-					<p>{ending.LaunchTemplateId}</p>
+					<p>{instances.deleteTemplateAsk}</p>
 				</Confirm>
 			)}
 		</>

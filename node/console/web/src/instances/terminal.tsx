@@ -12,7 +12,10 @@ export default function SerialTerminal({ id, label, ended }: { id: string; label
 	const end = useRef(ended);
 	end.current = ended;
 	useEffect(() => {
-		const box = place.current as HTMLDivElement;
+		const box = place.current;
+		if (!box) {
+			return;
+		}
 		const terminal = new Terminal({
 			...size,
 			documentOverride: styleDocument(),
@@ -33,7 +36,7 @@ export default function SerialTerminal({ id, label, ended }: { id: string; label
 		terminal.textarea?.setAttribute('aria-label', label);
 		terminal.focus();
 		const socket = open(id, 'serial');
-		socket.onmessage = (m) => terminal.write(new Uint8Array(m.data as ArrayBuffer));
+		socket.onmessage = (m: MessageEvent<ArrayBuffer>) => terminal.write(new Uint8Array(m.data));
 		socket.onclose = (e) => end.current(e.reason);
 		const send = new TextEncoder();
 		terminal.onData((text) => socket.readyState === WebSocket.OPEN && socket.send(send.encode(text)));

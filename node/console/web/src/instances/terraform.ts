@@ -24,6 +24,7 @@ export function terraform(input: In<'ec2/RunInstances'>, script: string, open?: 
 	add('ami', input.ImageId);
 	add('instance_type', input.InstanceType);
 	add('key_name', input.KeyName);
+	add('monitoring', input.Monitoring?.Enabled);
 	add('subnet_id', input.SubnetId);
 	if (open) {
 		lines.push(`  vpc_security_group_ids = [aws_security_group.${open.GroupName}.id]`);

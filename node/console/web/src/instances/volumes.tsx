@@ -2,6 +2,7 @@ import { Camera, Disc3, HardDrive, Link2, Link2Off, Plus, Trash2 } from 'lucide-
 import { useState } from 'preact/hooks';
 import type { Ec2Snapshot, Ec2Volume } from '../api.gen';
 import { call, every } from '../lib/api';
+import { apply, change, deletion } from '../lib/changes';
 import { time } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { path } from '../lib/router';
@@ -13,6 +14,7 @@ import { Menu } from '../ui/menu';
 import { type Column, Table } from '../ui/table';
 import { Tabs } from '../ui/tabs';
 import { label, listInstances, nameOf, nameTag, ofEC2 } from './data';
+import { deleteSnapshots } from './rollback';
 
 export default function Volumes() {
 	const [from, setFrom] = useState<string>();
@@ -107,9 +109,10 @@ function VolumeList() {
 					action={instances.detach}
 					close={close}
 					act={async () => {
-						for (const at of one.Attachments ?? []) {
-							await call('ec2/DetachVolume', { VolumeId: one.VolumeId ?? '', InstanceId: at.InstanceId ?? '' });
-						}
+						const attached = (one.Attachments ?? []).filter((at) => at.State !== 'detaching');
+						await apply(
+							attached.map(({ InstanceId }) => change('ec2/DetachVolume', { VolumeId: one.VolumeId ?? '', InstanceId })),
+						);
 						list.reload();
 					}}
 				>
@@ -123,9 +126,7 @@ function VolumeList() {
 					action={words.delete}
 					close={close}
 					act={async () => {
-						for (const v of chosen) {
-							await call('ec2/DeleteVolume', { VolumeId: v.VolumeId ?? '' });
-						}
+						await apply(chosen.map(({ VolumeId = '' }) => deletion('ec2/DeleteVolume', { VolumeId })));
 						list.reload();
 					}}
 				>
@@ -316,9 +317,7 @@ function Snapshots({ make }: { make: (snapshot: string) => void }) {
 					action={words.delete}
 					close={() => setEnding(false)}
 					act={async () => {
-						for (const s of chosen) {
-							await call('ec2/DeleteSnapshot', { SnapshotId: s.SnapshotId ?? '' });
-						}
+						await deleteSnapshots(chosen);
 						list.reload();
 					}}
 				>

@@ -1,5 +1,6 @@
 import type { Operations } from '../api.gen';
 import { noteCall } from './commands';
+import { get } from './doc';
 import { store } from './store';
 
 // Session is what the node says of whoever has signed in. See node/console/session.go.
@@ -61,15 +62,22 @@ export async function send(method: string, path: string, body?: unknown, signal?
 	if (!response.headers.has('Hive-Status') && response.ok) {
 		return response;
 	}
-	const said = (await response.json().catch(() => ({}))) as { Code?: string; Message?: string; error?: string };
+	const said = await json<Refusal>(response).catch((): Refusal => ({}));
 	if (said.Code === 'SignInNeeded') {
 		session.set((s) => s && { region: s.region, node: s.node, version: s.version, endpoint: s.endpoint });
 	}
 	throw new ApiError(said.Code ?? 'Refused', said.Message ?? said.error ?? `The request failed with status ${response.status}.`);
 }
 
+type Refusal = { Code?: string; Message?: string; error?: string };
+
+// decode parses JSON from the node. Its type is trusted, not checked: gen derives the types from the node's own.
+export function decode<T>(text: string): T {
+	return JSON.parse(text);
+}
+
 async function json<T>(response: Response): Promise<T> {
-	return (await response.json()) as T;
+	return decode<T>(await response.text());
 }
 
 export type Op = keyof Operations;
@@ -106,25 +114,28 @@ const pageMembers: [string, string][] = [
 // mostPages bounds what a page asks for by itself.
 const mostPages = 50;
 
+type Item<List> = List extends (infer T)[] ? T : never;
+
 // every returns all elements of a listing, which may have several pages.
 export async function every<K extends Op, M extends keyof Out<K>>(
 	op: K,
 	input: In<K>,
 	member: M,
 	signal?: AbortSignal,
-): Promise<NonNullable<Out<K>[M]>> {
-	const all: unknown[] = [];
-	let next = input as Record<string, unknown>;
+): Promise<Item<Out<K>[M]>[]> {
+	const all: Item<Out<K>[M]>[] = [];
+	let next = input;
 	for (let page = 0; page < mostPages; page++) {
-		const out = (await call(op, next as In<K>, signal)) as Record<string, unknown>;
-		all.push(...((out[member as string] as unknown[] | undefined) ?? []));
-		const more = pageMembers.find(([from]) => typeof out[from] === 'string' && out[from] !== '');
-		if (!more || out.IsTruncated === false) {
+		const out = await call(op, next, signal);
+		const items = out[member];
+		all.push(...(Array.isArray(items) ? items : []));
+		const more = pageMembers.find(([from]) => get(out, from));
+		if (!more || get(out, 'IsTruncated') === false) {
 			break;
 		}
-		next = { ...next, [more[1]]: out[more[0]] };
+		next = { ...next, [more[1]]: get(out, more[0]) };
 	}
-	return all as NonNullable<Out<K>[M]>;
+	return all;
 }
 
 // operate calls an operation for operators, such as GET status.
@@ -141,7 +152,7 @@ export async function steps<T extends { error?: string }>(
 ): Promise<void> {
 	const response = await send(method, `/-/operate/v1/${path}`, body);
 	for await (const line of lines(response)) {
-		const s = JSON.parse(line) as T;
+		const s = decode<T>(line);
 		if (s.error) {
 			throw new ApiError('Failed', s.error);
 		}

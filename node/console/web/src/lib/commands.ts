@@ -1,3 +1,4 @@
+import { isDoc } from './doc';
 import { store } from './store';
 
 // Command is a command line that does what the console has just done.
@@ -55,7 +56,7 @@ export function awsCommand(op: string, input: unknown): string {
 	const [service = '', operation = ''] = op.split('/');
 	const parts = [['aws', cliNames[service] ?? service, kebab(operation)].join(' ')];
 	const add = (...words: string[]) => parts.push(words.join(' '));
-	const given = (input ?? {}) as Record<string, unknown>;
+	const given = isDoc(input) ? input : {};
 	for (const [name, value] of Object.entries(otherwise[op]?.(given) ?? given)) {
 		if (value === undefined || value === null || value === '') {
 			continue;

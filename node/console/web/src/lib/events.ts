@@ -1,5 +1,5 @@
 import { useEffect, useRef } from 'preact/hooks';
-import { lines, send, session } from './api';
+import { decode, lines, send, session } from './api';
 
 // HiveEvent is a change in the cluster, in the form of EventBridge.
 export interface HiveEvent {
@@ -32,7 +32,7 @@ async function follow(signal: AbortSignal): Promise<void> {
 			tellAll();
 			for await (const line of lines(response)) {
 				wait = 1000;
-				tellAll(JSON.parse(line) as HiveEvent);
+				tellAll(decode<HiveEvent>(line));
 			}
 		} catch {
 			if (signal.aborted || !session.get()?.account) {

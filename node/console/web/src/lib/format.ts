@@ -55,6 +55,11 @@ export function ago(t: string | number | undefined, now = Date.now()): string {
 	return seconds < 5 ? 'just now' : `${duration(seconds)} ago`;
 }
 
+// base64 encodes a text as UTF-8, which btoa alone does not.
+export function base64(text: string): string {
+	return btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(''));
+}
+
 // plural returns a number with its noun.
 export function plural(n: number, noun: string, many = `${noun}s`): string {
 	return `${number(n)} ${n === 1 ? noun : many}`;

@@ -1,4 +1,4 @@
-import type { Observed } from '../api.gen';
+import type { Observed, TrafficPoint } from '../api.gen';
 
 // Sample is what the nodes measured at one moment: sums by the name of the metric.
 export interface Sample {
@@ -43,4 +43,19 @@ export function rate(now: Sample, before: Sample | undefined, name: string): num
 		}
 	}
 	return grown / seconds;
+}
+
+// traffic adds up the history of API traffic that the nodes keep, oldest first.
+export function traffic(observed: Observed[]): TrafficPoint[] {
+	const sums = new Map<number, TrafficPoint>();
+	for (const p of observed.flatMap((node) => node.traffic ?? [])) {
+		const sum = sums.get(p.time);
+		sums.set(p.time, {
+			time: p.time,
+			requests: p.requests + (sum?.requests ?? 0),
+			received_bytes: p.received_bytes + (sum?.received_bytes ?? 0),
+			sent_bytes: p.sent_bytes + (sum?.sent_bytes ?? 0),
+		});
+	}
+	return [...sums.values()].sort((a, b) => a.time - b.time);
 }

@@ -51,7 +51,7 @@ export function path(...parts: string[]): string {
 
 // follow makes ordinary links open pages without loading the console again.
 export function follow(e: MouseEvent): void {
-	const link = (e.target as Element | null)?.closest?.('a');
+	const link = e.target instanceof Element && e.target.closest('a');
 	if (!link || e.defaultPrevented || e.button !== 0 || e.ctrlKey || e.metaKey || e.shiftKey || e.altKey) {
 		return;
 	}

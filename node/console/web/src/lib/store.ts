@@ -14,7 +14,7 @@ export function store<T>(initial: T): Store<T> {
 	const s: Store<T> = {
 		get: () => value,
 		set(next) {
-			const now = typeof next === 'function' ? (next as (old: T) => T)(value) : next;
+			const now = next instanceof Function ? next(value) : next;
 			if (now !== value) {
 				value = now;
 				for (const changed of [...watchers]) {

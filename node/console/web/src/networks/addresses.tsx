@@ -7,7 +7,7 @@ import { useAction, useLoad } from '../lib/load';
 import { path } from '../lib/router';
 import { networks, words } from '../text';
 import { Button, Empty, Failure } from '../ui/basic';
-import { Dialog } from '../ui/dialog';
+import { Dialog, useConfirm } from '../ui/dialog';
 import { Choice, Form } from '../ui/form';
 import { Table } from '../ui/table';
 
@@ -19,14 +19,21 @@ export function Addresses() {
 		await call('ec2/AllocateAddress', { Domain: 'vpc' });
 		list.reload();
 	});
-	const act = useAction(async (a: Ec2Address) => {
-		if (a.AssociationId) {
-			await call('ec2/DisassociateAddress', { AssociationId: a.AssociationId });
-		} else {
-			await call('ec2/ReleaseAddress', { AllocationId: a.AllocationId ?? '' });
-		}
-		list.reload();
-	});
+	const [confirm, dialog] = useConfirm(list.reload);
+	const disassociate = ({ PublicIp, AssociationId }: Ec2Address) =>
+		confirm({
+			title: `${networks.dissociate} ${PublicIp}`,
+			action: networks.dissociate,
+			warning: networks.dissociateWarning,
+			act: () => call('ec2/DisassociateAddress', { AssociationId }),
+		});
+	const release = ({ PublicIp, AllocationId }: Ec2Address) =>
+		confirm({
+			title: `${networks.release} ${PublicIp}`,
+			action: networks.release,
+			warning: networks.releaseWarning,
+			act: () => call('ec2/ReleaseAddress', { AllocationId }),
+		});
 	const get = (
 		<Button icon={Plus} busy={allocate.busy} onClick={() => void allocate.run()}>
 			{networks.allocate}
@@ -34,7 +41,8 @@ export function Addresses() {
 	);
 	return (
 		<>
-			<Failure of={list.error ?? allocate.error ?? act.error} />
+			<Failure of={list.error ?? allocate.error} />
+			{dialog}
 			<Table
 				label={networks.addresses}
 				rows={list.data ?? (list.error ? [] : undefined)}
@@ -60,7 +68,7 @@ export function Addresses() {
 						show: (a) => (
 							<span class="row">
 								{!a.AssociationId && <Button onClick={() => setLeading(a)}>{networks.associate}</Button>}
-								<Button kind="quiet" busy={act.busy} onClick={() => void act.run(a)}>
+								<Button kind="quiet" onClick={() => (a.AssociationId ? disassociate(a) : release(a))}>
 									{a.AssociationId ? networks.dissociate : networks.release}
 								</Button>
 							</span>
@@ -97,6 +105,7 @@ function Lead({ address, close, done }: { address: Ec2Address; close: () => void
 			>
 				<Choice
 					label={networks.leadsTo}
+					hint={networks.associateHint}
 					value={instance}
 					set={set}
 					options={(list.data ?? []).map((i) => [i.InstanceId ?? '', label(nameOf(i), i.InstanceId)])}

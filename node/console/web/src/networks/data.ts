@@ -1,4 +1,4 @@
-import type { Ec2Instance, Ec2Vpc } from '../api.gen';
+import type { Ec2Instance } from '../api.gen';
 import { listInstances } from '../instances/data';
 import { attempt, every } from '../lib/api';
 
@@ -24,7 +24,7 @@ export async function network(vpc: string, signal?: AbortSignal) {
 		listInstances(signal),
 	]);
 	return {
-		vpc: vpcs[0] as Ec2Vpc,
+		vpc: vpcs[0] ?? { VpcId: vpc },
 		subnets: subnets.sort((a, b) => (a.AvailabilityZone ?? '').localeCompare(b.AvailabilityZone ?? '')),
 		tables,
 		groups,
@@ -39,7 +39,7 @@ export async function network(vpc: string, signal?: AbortSignal) {
 }
 
 // tableOf returns the route table of a subnet.
-export function tableOf(n: Network, subnet: string | undefined) {
+export function tableOf(n: Pick<Network, 'tables'>, subnet: string | undefined) {
 	return (
 		n.tables.find((t) => t.Associations?.some((a) => a.SubnetId === subnet)) ??
 		n.tables.find((t) => t.Associations?.some((a) => a.Main))
@@ -47,6 +47,6 @@ export function tableOf(n: Network, subnet: string | undefined) {
 }
 
 // leadsOut tells whether a subnet is public: it has a working route to an internet gateway, for any range.
-export function leadsOut(n: Network, subnet: string | undefined): boolean {
+export function leadsOut(n: Pick<Network, 'tables'>, subnet: string | undefined): boolean {
 	return tableOf(n, subnet)?.Routes?.some((r) => r.GatewayId?.startsWith('igw-') && r.State !== 'blackhole') ?? false;
 }

@@ -4,8 +4,8 @@ import type { Ec2IpPermission, Ec2SecurityGroup } from '../api.gen';
 import { call } from '../lib/api';
 import { useAction } from '../lib/load';
 import { networks, words } from '../text';
-import { Button, Card, Failure } from '../ui/basic';
-import { Confirm, Dialog } from '../ui/dialog';
+import { Button, Card } from '../ui/basic';
+import { Confirm, Dialog, useConfirm } from '../ui/dialog';
 import { Choice, Form, Text } from '../ui/form';
 import type { Network } from './data';
 
@@ -50,7 +50,7 @@ export function Groups({ n, done }: { n: Network; done: () => void }) {
 						done();
 					}}
 				>
-					<p>{ending.Description}</p>
+					<p>{networks.deleteGroupAsk}</p>
 				</Confirm>
 			)}
 		</>
@@ -104,11 +104,16 @@ function what(p: Ec2IpPermission): string {
 function Group({ g, done }: { g: Ec2SecurityGroup; done: () => void }) {
 	const [adding, setAdding] = useState(false);
 	const rules = rulesOf(g);
-	const remove = useAction(async (r: Rule) => {
+	const [confirm, dialog] = useConfirm(done);
+	const remove = (r: Rule) => {
 		const op = r.out ? 'ec2/RevokeSecurityGroupEgress' : 'ec2/RevokeSecurityGroupIngress';
-		await call(op, { GroupId: g.GroupId ?? '', IpPermissions: [r.permission] });
-		done();
-	});
+		confirm({
+			title: networks.forget(`${what(r.permission)} ${r.peer}`),
+			action: networks.removeRule,
+			warning: networks.ruleWarning,
+			act: () => call(op, { GroupId: g.GroupId ?? '', IpPermissions: [r.permission] }),
+		});
+	};
 	const list = (out: boolean) => {
 		const some = rules.filter((r) => r.out === out);
 		return (
@@ -122,11 +127,10 @@ function Group({ g, done }: { g: Ec2SecurityGroup; done: () => void }) {
 							<button
 								type="button"
 								class="icon-button"
-								disabled={remove.busy}
 								aria-label={networks.forget(
 									`${what(r.permission)} ${r.peer}, ${g.GroupName}, ${out ? networks.out : networks.in}`,
 								)}
-								onClick={() => void remove.run(r)}
+								onClick={() => remove(r)}
 							>
 								<Trash2 size={14} aria-hidden="true" />
 							</button>
@@ -142,7 +146,7 @@ function Group({ g, done }: { g: Ec2SecurityGroup; done: () => void }) {
 				{list(false)}
 				{list(true)}
 			</div>
-			<Failure of={remove.error} />
+			{dialog}
 			<div>
 				<Button icon={Plus} onClick={() => setAdding(true)}>
 					{`${networks.addRule}: ${g.GroupName}`}

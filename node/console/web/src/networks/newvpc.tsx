@@ -1,18 +1,26 @@
 import { useState } from 'preact/hooks';
 import { nameTag } from '../instances/data';
 import { call } from '../lib/api';
+import { type OnFailure, withUndo } from '../lib/changes';
 import { useAction } from '../lib/load';
 import { go, path } from '../lib/router';
 import { networks, words } from '../text';
 import { Dialog } from '../ui/dialog';
 import { Form, Text, Tick } from '../ui/form';
+import { freeRanges } from './cidr';
+import { createSubnet } from './subnets';
 
-// part returns the nth range of a size within a range: the third /20 of 10.1.0.0/16 is 10.1.32.0/20.
-export function part(range: string, bits: number, n: number): string {
-	const [address = '', size = '16'] = range.split('/');
-	const length = Math.max(Number(size), Math.min(bits, 28));
-	const start = address.split('.').reduce((sum, x) => sum * 256 + Number(x), 0) + n * 2 ** (32 - length);
-	return `${[24, 16, 8, 0].map((shift) => Math.floor(start / 2 ** shift) % 256).join('.')}/${length}`;
+async function connectToInternet(VpcId: string, onFailure: OnFailure): Promise<void> {
+	const InternetGatewayId = (await call('ec2/CreateInternetGateway', {})).InternetGateway?.InternetGatewayId ?? '';
+	onFailure(() => call('ec2/DeleteInternetGateway', { InternetGatewayId }));
+	await call('ec2/AttachInternetGateway', { InternetGatewayId, VpcId });
+	onFailure(() => call('ec2/DetachInternetGateway', { InternetGatewayId, VpcId }));
+	const { RouteTables } = await call('ec2/DescribeRouteTables', { Filters: [{ Name: 'vpc-id', Values: [VpcId] }] });
+	await call('ec2/CreateRoute', {
+		RouteTableId: RouteTables?.[0]?.RouteTableId ?? '',
+		DestinationCidrBlock: '0.0.0.0/0',
+		GatewayId: InternetGatewayId,
+	});
 }
 
 export function NewVPC({ close }: { close: () => void }) {
@@ -20,37 +28,25 @@ export function NewVPC({ close }: { close: () => void }) {
 	const [range, setRange] = useState('10.1.0.0/16');
 	const [zones, setZones] = useState(true);
 	const [internet, setInternet] = useState(true);
-	const make = useAction(async () => {
-		const vpc = (await call('ec2/CreateVpc', { CidrBlock: range, ...nameTag(name, 'vpc') })).Vpc?.VpcId ?? '';
-		if (internet) {
-			const gateway = (await call('ec2/CreateInternetGateway', {})).InternetGateway?.InternetGatewayId ?? '';
-			await call('ec2/AttachInternetGateway', { InternetGatewayId: gateway, VpcId: vpc });
-			const tables = (await call('ec2/DescribeRouteTables', { Filters: [{ Name: 'vpc-id', Values: [vpc] }] })).RouteTables;
-			await call('ec2/CreateRoute', {
-				RouteTableId: tables?.[0]?.RouteTableId ?? '',
-				DestinationCidrBlock: '0.0.0.0/0',
-				GatewayId: gateway,
-			});
-		}
-		if (zones) {
-			const all = (await call('ec2/DescribeAvailabilityZones', {})).AvailabilityZones ?? [];
-			const bits = Number(range.split('/')[1]) + 4;
-			for (const [i, zone] of all.entries()) {
-				const made = await call('ec2/CreateSubnet', {
-					VpcId: vpc,
-					AvailabilityZone: zone.ZoneName ?? '',
-					CidrBlock: part(range, bits, i),
-				});
-				if (internet) {
-					await call('ec2/ModifySubnetAttribute', {
-						SubnetId: made.Subnet?.SubnetId ?? '',
-						MapPublicIpOnLaunch: { Value: true },
-					});
-				}
+	const make = useAction(() =>
+		withUndo(async (onFailure) => {
+			const all = zones ? ((await call('ec2/DescribeAvailabilityZones', {})).AvailabilityZones ?? []) : [];
+			const { Vpc } = await call('ec2/CreateVpc', { CidrBlock: range, ...nameTag(name, 'vpc') });
+			const VpcId = Vpc?.VpcId ?? '';
+			onFailure(() => call('ec2/DeleteVpc', { VpcId }));
+			const ranges = freeRanges(Vpc?.CidrBlock ?? range, []);
+			if (ranges.length < all.length) {
+				throw new Error(networks.tooSmall(all.length));
 			}
-		}
-		go(path('networks', vpc));
-	});
+			if (internet) {
+				await connectToInternet(VpcId, onFailure);
+			}
+			for (const [i, zone] of all.entries()) {
+				await createSubnet({ VpcId, AvailabilityZone: zone.ZoneName, CidrBlock: ranges[i] }, internet, onFailure);
+			}
+			go(path('networks', VpcId));
+		}),
+	);
 	return (
 		<Dialog title={networks.newVPC} close={close}>
 			<Form action={networks.newVPC} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>

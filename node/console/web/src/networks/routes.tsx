@@ -5,31 +5,16 @@ import { nameOf } from '../instances/data';
 import { call } from '../lib/api';
 import { useAction } from '../lib/load';
 import { networks, words } from '../text';
-import { Badge, Button, Card, Failure, State } from '../ui/basic';
-import { Dialog } from '../ui/dialog';
+import { Badge, Button, Card, State } from '../ui/basic';
+import { Dialog, useConfirm } from '../ui/dialog';
 import { Choice, Form, Text } from '../ui/form';
 import { Table } from '../ui/table';
 import type { Network } from './data';
 
-// Routes shows the subnets, and the route tables that they use.
+// Routes shows the route tables of a VPC.
 export function Routes({ n, done }: { n: Network; done: () => void }) {
 	return (
 		<>
-			<Card title={networks.subnets}>
-				<Table
-					label={networks.subnets}
-					rows={n.subnets}
-					id={(s) => s.SubnetId ?? ''}
-					empty={<p class="quiet">{words.none}</p>}
-					columns={[
-						{ name: words.name, value: (s) => nameOf(s) || s.SubnetId },
-						{ name: networks.zone, value: (s) => s.AvailabilityZone },
-						{ name: networks.range, value: (s) => s.CidrBlock },
-						{ name: networks.free, value: (s) => s.AvailableIpAddressCount, right: true },
-						{ name: words.state, value: (s) => s.State, show: (s) => <State of={s.State} />, wide: true },
-					]}
-				/>
-			</Card>
 			{n.tables.map((t) => (
 				<RouteTable key={t.RouteTableId} n={n} t={t} done={done} />
 			))}
@@ -53,13 +38,20 @@ function target(r: Ec2Route): string {
 function RouteTable({ n, t, done }: { n: Network; t: Ec2RouteTable; done: () => void }) {
 	const [adding, setAdding] = useState(false);
 	const isMain = t.Associations?.some((a) => a.Main);
-	const remove = useAction(async (r: Ec2Route) => {
-		const by = r.DestinationCidrBlock
-			? { DestinationCidrBlock: r.DestinationCidrBlock }
-			: { DestinationIpv6CidrBlock: r.DestinationIpv6CidrBlock };
-		await call('ec2/DeleteRoute', { RouteTableId: t.RouteTableId ?? '', ...by });
-		done();
-	});
+	const [confirm, dialog] = useConfirm(done);
+	const remove = (r: Ec2Route) =>
+		confirm({
+			title: networks.forget(destination(r)),
+			action: networks.removeRoute,
+			warning: networks.routeWarning,
+			act: () =>
+				call('ec2/DeleteRoute', {
+					RouteTableId: t.RouteTableId ?? '',
+					DestinationCidrBlock: r.DestinationCidrBlock,
+					DestinationIpv6CidrBlock: r.DestinationIpv6CidrBlock,
+					DestinationPrefixListId: r.DestinationPrefixListId,
+				}),
+		});
 	return (
 		<Card
 			title={
@@ -73,7 +65,7 @@ function RouteTable({ n, t, done }: { n: Network; t: Ec2RouteTable; done: () => 
 				</Button>
 			}
 		>
-			<Failure of={remove.error} />
+			{dialog}
 			<Table
 				label={`${networks.table} ${t.RouteTableId}`}
 				rows={t.Routes ?? []}
@@ -90,7 +82,7 @@ function RouteTable({ n, t, done }: { n: Network; t: Ec2RouteTable; done: () => 
 							r.GatewayId === 'local' ? (
 								''
 							) : (
-								<Button kind="quiet" icon={Trash2} busy={remove.busy} onClick={() => void remove.run(r)}>
+								<Button kind="quiet" icon={Trash2} onClick={() => remove(r)}>
 									{networks.removeRoute}
 								</Button>
 							),

@@ -1,17 +1,18 @@
 import { Trash2 } from 'lucide-preact';
 import { useState } from 'preact/hooks';
 import { nameOf, ofEC2 } from '../instances/data';
-import { call } from '../lib/api';
 import { useLoad } from '../lib/load';
 import { go } from '../lib/router';
 import { networks } from '../text';
 import { Button, Failure, Loading, Page } from '../ui/basic';
 import { Confirm } from '../ui/dialog';
 import { Tabs } from '../ui/tabs';
-import { type Network, network } from './data';
+import { network } from './data';
 import { Groups } from './groups';
 import { Picture } from './picture';
+import { removeVPC } from './remove';
 import { Routes } from './routes';
+import { Subnets } from './subnets';
 
 export function VPC({ id }: { id: string }) {
 	const now = useLoad((signal) => network(id, signal), [id], { on: ofEC2 });
@@ -44,6 +45,7 @@ export function VPC({ id }: { id: string }) {
 				label={networks.tabs}
 				tabs={[
 					{ id: 'picture', name: networks.picture, show: () => <Picture n={n} /> },
+					{ id: 'subnets', name: networks.subnets, show: () => <Subnets n={n} done={now.reload} /> },
 					{ id: 'groups', name: networks.groups, show: () => <Groups n={n} done={now.reload} /> },
 					{ id: 'routes', name: networks.routes, show: () => <Routes n={n} done={now.reload} /> },
 				]}
@@ -55,7 +57,7 @@ export function VPC({ id }: { id: string }) {
 					type={nameOf(n.vpc) || id}
 					close={() => setEnding(false)}
 					act={async () => {
-						await remove(n);
+						await removeVPC(id);
 						go('/networks');
 					}}
 				>
@@ -64,24 +66,4 @@ export function VPC({ id }: { id: string }) {
 			)}
 		</Page>
 	);
-}
-
-// remove deletes a network with what belongs to it. The network refuses while something else uses it.
-async function remove(n: Network): Promise<void> {
-	const VpcId = n.vpc.VpcId ?? '';
-	for (const s of n.subnets) {
-		await call('ec2/DeleteSubnet', { SubnetId: s.SubnetId ?? '' });
-	}
-	for (const g of n.gateways) {
-		const InternetGatewayId = g.InternetGatewayId ?? '';
-		await call('ec2/DetachInternetGateway', { InternetGatewayId, VpcId });
-		await call('ec2/DeleteInternetGateway', { InternetGatewayId });
-	}
-	for (const g of n.groups.filter((x) => x.GroupName !== 'default')) {
-		await call('ec2/DeleteSecurityGroup', { GroupId: g.GroupId ?? '' });
-	}
-	for (const t of n.tables.filter((x) => !x.Associations?.some((a) => a.Main))) {
-		await call('ec2/DeleteRouteTable', { RouteTableId: t.RouteTableId ?? '' });
-	}
-	await call('ec2/DeleteVpc', { VpcId });
 }

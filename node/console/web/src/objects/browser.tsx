@@ -1,17 +1,17 @@
-import { File as FileIcon, Folder, FolderPlus, FolderUp, Trash2, Upload as UploadIcon } from 'lucide-preact';
+import { File as FileIcon, Folder, FolderPlus, FolderUp, Search, Trash2, Upload as UploadIcon } from 'lucide-preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { call, type Out } from '../lib/api';
+import { attempt, call, type Out } from '../lib/api';
 import { bytes, time } from '../lib/format';
-import { useAction, useLoad } from '../lib/load';
+import { useLoad } from '../lib/load';
 import { place, query } from '../lib/router';
 import { objects, words } from '../text';
-import { Badge, Button, Empty, Failure } from '../ui/basic';
-import { Confirm, Dialog } from '../ui/dialog';
-import { Form, Text, Tick } from '../ui/form';
+import { Badge, Button, Empty, Failure, Loading } from '../ui/basic';
+import { Confirm, FormDialog } from '../ui/dialog';
+import { Text, Tick } from '../ui/form';
 import { type Column, Table } from '../ui/table';
 import { ObjectDialog } from './object';
-import { removeChosen } from './remove';
-import { dropped, enqueue, uploads } from './upload';
+import { removeObjects } from './remove';
+import { createFolder, dropped, enqueue, uploads } from './upload';
 
 // Entry is an object, one of its versions, or a folder: what keys have up to a slash.
 export interface Entry {
@@ -65,7 +65,7 @@ async function list(bucket: string, prefix: string, versions: boolean, pages: nu
 			next = out.IsTruncated ? { ContinuationToken: out.NextContinuationToken } : undefined;
 		}
 	}
-	return { entries: found.filter((e) => e.key !== prefix || e.version), more: next !== undefined };
+	return { entries: found.filter((e) => e.key !== prefix || !prefix.endsWith('/') || e.version), more: next !== undefined };
 }
 
 export function Browser({ bucket }: { bucket: string }) {
@@ -75,12 +75,12 @@ export function Browser({ bucket }: { bucket: string }) {
 	const [pages, setPages] = useState(1);
 	const [chosen, setChosen] = useState<Entry[]>([]);
 	const [removing, setRemoving] = useState(false);
-	const [removed, setRemoved] = useState(0);
+	const find = at.get('find') ?? '';
 	const [folder, setFolder] = useState(false);
 	const [over, setOver] = useState(false);
 	const files = useRef<HTMLInputElement>(null);
 	const folders = useRef<HTMLInputElement>(null);
-	const here = useLoad((signal) => list(bucket, prefix, versions, pages, signal), [bucket, prefix, versions, pages]);
+	const here = useLoad((signal) => list(bucket, prefix + find, versions, pages, signal), [bucket, prefix, find, versions, pages]);
 
 	const done = uploads.use().filter((u) => u.bucket === bucket && u.state === 'done').length;
 	const seen = useRef(done);
@@ -101,7 +101,7 @@ export function Browser({ bucket }: { bucket: string }) {
 					<button
 						type="button"
 						class="link entry"
-						onClick={() => (e.folder ? query({ prefix: e.key }) : query({ object: e.key, version: e.version }))}
+						onClick={() => (e.folder ? query({ find: undefined, prefix: e.key }) : query({ object: e.key, version: e.version }))}
 					>
 						{e.folder ? <Folder size={16} aria-hidden="true" /> : <FileIcon size={16} aria-hidden="true" />}
 						{e.key.slice(prefix.length)}
@@ -153,13 +153,17 @@ export function Browser({ bucket }: { bucket: string }) {
 		>
 			<div class="row spread">
 				<nav class="crumbs" aria-label={objects.folders}>
-					<button type="button" class="link" onClick={() => query({ prefix: undefined })}>
+					<button type="button" class="link" onClick={() => query({ find: undefined, prefix: undefined })}>
 						{bucket}
 					</button>
 					{parts.map((name, i) => (
 						<span key={parts.slice(0, i + 1).join('/')}>
 							{' / '}
-							<button type="button" class="link" onClick={() => query({ prefix: `${parts.slice(0, i + 1).join('/')}/` })}>
+							<button
+								type="button"
+								class="link"
+								onClick={() => query({ find: undefined, prefix: `${parts.slice(0, i + 1).join('/')}/` })}
+							>
 								{name}
 							</button>
 						</span>
@@ -194,29 +198,40 @@ export function Browser({ bucket }: { bucket: string }) {
 					onChange={(e) => chooseFiles(e.currentTarget)}
 				/>
 			</div>
+			<div class="table-tools">
+				<label class="search">
+					<Search size={15} aria-hidden="true" />
+					<input
+						type="search"
+						aria-label={objects.find}
+						placeholder={objects.find}
+						value={find}
+						onInput={(e) => query({ find: e.currentTarget.value })}
+					/>
+				</label>
+				<div class="row">
+					<Tick label={objects.showVersions} value={versions} set={(on) => query({ versions: on ? '1' : undefined })} />
+					{chosen.length > 0 && (
+						<Button kind="danger" icon={Trash2} onClick={() => setRemoving(true)}>
+							{objects.deleteChosen(chosen.length)}
+						</Button>
+					)}
+				</div>
+			</div>
 			<Failure of={here.error} />
 			{over && <p class="drop-hint">{objects.drop}</p>}
 			{!(here.error && !here.data) && (
 				<Table
-					key={`${prefix} ${versions}`}
+					key={`${prefix} ${find} ${versions}`}
 					label={objects.files}
 					rows={here.data?.entries}
 					columns={columns}
 					id={(e) => `${e.key} ${e.version ?? ''}`}
 					name={(e) => e.key}
 					choose={setChosen}
-					tools={
-						<div class="row">
-							<Tick label={objects.showVersions} value={versions} set={(on) => query({ versions: on ? '1' : undefined })} />
-							{chosen.length > 0 && (
-								<Button kind="danger" icon={Trash2} onClick={() => setRemoving(true)}>
-									{objects.deleteChosen(chosen.length)}
-								</Button>
-							)}
-						</div>
-					}
+					partial
 					empty={
-						<Empty title={objects.nothingHere}>
+						<Empty title={find ? words.nothingFound : objects.nothingHere}>
 							<p>{objects.nothingHereHint}</p>
 						</Empty>
 					}
@@ -228,29 +243,24 @@ export function Browser({ bucket }: { bucket: string }) {
 				</Button>
 			)}
 			{removing && (
-				<Confirm
-					title={objects.deleteChosen(chosen.length)}
-					action={words.delete}
+				<Delete
+					bucket={bucket}
+					chosen={chosen}
+					versions={versions}
 					close={() => {
 						setRemoving(false);
-						setRemoved(0);
-					}}
-					act={async () => {
-						await removeChosen(bucket, chosen, setRemoved);
 						here.reload();
 					}}
-				>
-					<p>{versions ? objects.deleteVersionsAsk : objects.deleteAsk}</p>
-					{removed > 0 && <p role="status">{objects.deleted(removed)}</p>}
-				</Confirm>
+				/>
 			)}
-			{folder && <NewFolder bucket={bucket} prefix={prefix} close={() => setFolder(false)} />}
+			{folder && <NewFolder bucket={bucket} prefix={prefix} close={() => setFolder(false)} done={here.reload} />}
 			{key !== null && (
 				<ObjectDialog
 					key={`${key} ${at.get('version')}`}
 					bucket={bucket}
 					name={key}
 					version={at.get('version') ?? undefined}
+					marker={here.data?.entries.some((e) => e.marker && e.key === key && e.version === at.get('version')) ?? false}
 					changed={here.reload}
 					close={() => query({ object: undefined, version: undefined })}
 				/>
@@ -259,18 +269,40 @@ export function Browser({ bucket }: { bucket: string }) {
 	);
 }
 
-// NewFolder makes an empty object whose key ends with a slash, as other tools do.
-function NewFolder({ bucket, prefix, close }: { bucket: string; prefix: string; close: () => void }) {
-	const [name, set] = useState('');
-	const make = useAction(async () => {
-		enqueue(bucket, prefix, [{ name: `${name.replace(/\/+$/, '')}/`, file: new File([], name) }]);
-		close();
-	});
+interface DialogProps {
+	bucket: string;
+	close: () => void;
+}
+
+// Delete says what will happen, which depends on the bucket's versioning.
+function Delete({ bucket, chosen, versions, close }: DialogProps & { chosen: Entry[]; versions: boolean }) {
+	const versioning = useLoad((signal) => attempt('s3/GetBucketVersioning', { Bucket: bucket }, signal), [bucket]);
+	const [all, setAll] = useState(false);
+	const [removed, setRemoved] = useState(0);
+	// The warning for a suspended bucket is also true of one whose status the user may not read.
+	const status = versioning.data ? versioning.data.Status : 'Suspended';
+	const kept = status === 'Enabled' ? objects.deleteMarkersAsk : objects.deleteSuspendedAsk;
+	const warning = versions ? objects.deleteVersionsAsk : all || !status ? objects.deleteAsk : kept;
 	return (
-		<Dialog title={objects.newFolder} close={close}>
-			<Form action={objects.newFolder} busy={make.busy} error={make.error} cancel={close} send={() => void make.run()}>
-				<Text label={objects.folderName} value={name} set={set} required />
-			</Form>
-		</Dialog>
+		<Confirm
+			title={objects.deleteChosen(chosen.length)}
+			action={words.delete}
+			close={close}
+			act={() => removeObjects(bucket, chosen, versions || all, setRemoved)}
+		>
+			{versioning.loading ? <Loading /> : <p>{warning}</p>}
+			{!versioning.loading && status && !versions && <Tick label={objects.allVersions} value={all} set={setAll} />}
+			{removed > 0 && <p role="status">{objects.deleted(removed)}</p>}
+		</Confirm>
+	);
+}
+
+function NewFolder({ bucket, prefix, close, done }: DialogProps & { prefix: string; done: () => void }) {
+	const [name, set] = useState('');
+	const create = () => createFolder(bucket, `${prefix}${name.replace(/\/+$/, '')}/`).then(done);
+	return (
+		<FormDialog action={objects.newFolder} act={create} close={close}>
+			<Text label={objects.folderName} value={name} set={set} required />
+		</FormDialog>
 	);
 }

@@ -1,6 +1,5 @@
 import { Trash2 } from 'lucide-preact';
 import { useState } from 'preact/hooks';
-import { call } from '../lib/api';
 import { noteCommand } from '../lib/commands';
 import { go, path } from '../lib/router';
 import { objects } from '../text';
@@ -8,7 +7,7 @@ import { Button, Page } from '../ui/basic';
 import { Confirm } from '../ui/dialog';
 import { Tabs } from '../ui/tabs';
 import { Browser } from './browser';
-import { emptyBucket } from './remove';
+import { removeBucket } from './remove';
 import { Settings } from './settings';
 import { Usage } from './usage';
 
@@ -40,8 +39,7 @@ export function Bucket({ name }: { name: string }) {
 					type={name}
 					close={() => setEnding(false)}
 					act={async () => {
-						await emptyBucket(name, setCount);
-						await call('s3/DeleteBucket', { Bucket: name });
+						await removeBucket(name, setCount);
 						noteCommand(`aws s3 rb s3://${name} --force`);
 						go(path('buckets'));
 					}}

@@ -1,6 +1,7 @@
 import { ApiError, call, type In, type Op, type Out, session } from '../lib/api';
+import { type Doc, docs, isDoc } from '../lib/doc';
 import { objects } from '../text';
-import type { Doc, Part } from '../ui/docform';
+import type { Part } from '../ui/docform';
 
 const f = objects.field;
 
@@ -15,7 +16,7 @@ export interface Config {
 	policy?: boolean; // the document is a policy, which is checked before it is saved
 }
 
-const as = (doc: unknown): Doc | undefined => (doc && Object.keys(doc).length > 0 ? (doc as Doc) : undefined);
+const nonEmpty = (doc: unknown): Doc | undefined => (isDoc(doc) && Object.keys(doc).length > 0 ? doc : undefined);
 
 // read returns undefined if the bucket does not have the setting. Other refusals say nothing about the setting.
 async function read<K extends Op>(op: K, input: In<K>, signal: AbortSignal): Promise<Out<K> | undefined> {
@@ -56,7 +57,7 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await read('s3/GetBucketVersioning', { Bucket }, signal)),
+		load: async (Bucket, signal) => nonEmpty(await read('s3/GetBucketVersioning', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketVersioning', { Bucket, VersioningConfiguration: doc }),
 	},
 	{
@@ -82,8 +83,8 @@ export const configs: Config[] = [
 			},
 		],
 		load: async (Bucket, signal) =>
-			as((await read('s3/GetBucketEncryption', { Bucket }, signal))?.ServerSideEncryptionConfiguration),
-		save: (Bucket, doc) => call('s3/PutBucketEncryption', { Bucket, ServerSideEncryptionConfiguration: doc as never }),
+			nonEmpty((await read('s3/GetBucketEncryption', { Bucket }, signal))?.ServerSideEncryptionConfiguration),
+		save: (Bucket, doc) => call('s3/PutBucketEncryption', { Bucket, ServerSideEncryptionConfiguration: doc }),
 		remove: (Bucket) => call('s3/DeleteBucketEncryption', { Bucket }),
 	},
 	{
@@ -96,7 +97,7 @@ export const configs: Config[] = [
 			{ at: 'RestrictPublicBuckets', label: f.restrict, kind: 'tick' },
 		],
 		load: async (Bucket, signal) =>
-			as((await read('s3/GetPublicAccessBlock', { Bucket }, signal))?.PublicAccessBlockConfiguration),
+			nonEmpty((await read('s3/GetPublicAccessBlock', { Bucket }, signal))?.PublicAccessBlockConfiguration),
 		save: (Bucket, doc) => call('s3/PutPublicAccessBlock', { Bucket, PublicAccessBlockConfiguration: doc }),
 		remove: (Bucket) => call('s3/DeletePublicAccessBlock', { Bucket }),
 	},
@@ -122,8 +123,9 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as((await read('s3/GetBucketOwnershipControls', { Bucket }, signal))?.OwnershipControls),
-		save: (Bucket, doc) => call('s3/PutBucketOwnershipControls', { Bucket, OwnershipControls: doc as never }),
+		load: async (Bucket, signal) =>
+			nonEmpty((await read('s3/GetBucketOwnershipControls', { Bucket }, signal))?.OwnershipControls),
+		save: (Bucket, doc) => call('s3/PutBucketOwnershipControls', { Bucket, OwnershipControls: doc }),
 		remove: (Bucket) => call('s3/DeleteBucketOwnershipControls', { Bucket }),
 	},
 	{
@@ -143,7 +145,7 @@ export const configs: Config[] = [
 		parts: [],
 		load: async (Bucket, signal) => {
 			const text = (await read('s3/GetBucketPolicy', { Bucket }, signal))?.Policy;
-			return text ? (JSON.parse(text) as Doc) : undefined;
+			return text ? nonEmpty(JSON.parse(text)) : undefined;
 		},
 		save: (Bucket, doc) => call('s3/PutBucketPolicy', { Bucket, Policy: JSON.stringify(doc) }),
 		remove: (Bucket) => call('s3/DeleteBucketPolicy', { Bucket }),
@@ -173,8 +175,7 @@ export const configs: Config[] = [
 			const have = await read('s3/GetBucketLifecycleConfiguration', { Bucket }, signal);
 			return have?.Rules ? { Rules: have.Rules } : undefined;
 		},
-		save: (Bucket, doc) =>
-			call('s3/PutBucketLifecycleConfiguration', { Bucket, LifecycleConfiguration: withFilters(doc) as never }),
+		save: (Bucket, doc) => call('s3/PutBucketLifecycleConfiguration', { Bucket, LifecycleConfiguration: withFilters(doc) }),
 		remove: (Bucket) => call('s3/DeleteBucketLifecycle', { Bucket }),
 	},
 	{
@@ -195,8 +196,8 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await read('s3/GetBucketCors', { Bucket }, signal)),
-		save: (Bucket, doc) => call('s3/PutBucketCors', { Bucket, CORSConfiguration: doc as never }),
+		load: async (Bucket, signal) => nonEmpty(await read('s3/GetBucketCors', { Bucket }, signal)),
+		save: (Bucket, doc) => call('s3/PutBucketCors', { Bucket, CORSConfiguration: doc }),
 		remove: (Bucket) => call('s3/DeleteBucketCors', { Bucket }),
 	},
 	{
@@ -214,8 +215,8 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await read('s3/GetBucketTagging', { Bucket }, signal)),
-		save: (Bucket, doc) => call('s3/PutBucketTagging', { Bucket, Tagging: withValues(doc) as never }),
+		load: async (Bucket, signal) => nonEmpty(await read('s3/GetBucketTagging', { Bucket }, signal)),
+		save: (Bucket, doc) => call('s3/PutBucketTagging', { Bucket, Tagging: withValues(doc) }),
 		remove: (Bucket) => call('s3/DeleteBucketTagging', { Bucket }),
 	},
 	{
@@ -233,7 +234,7 @@ export const configs: Config[] = [
 			{ at: 'Rule.DefaultRetention.Days', label: f.days, kind: 'number' },
 		],
 		load: async (Bucket, signal) =>
-			as((await read('s3/GetObjectLockConfiguration', { Bucket }, signal))?.ObjectLockConfiguration),
+			nonEmpty((await read('s3/GetObjectLockConfiguration', { Bucket }, signal))?.ObjectLockConfiguration),
 		save: (Bucket, doc) => call('s3/PutObjectLockConfiguration', { Bucket, ObjectLockConfiguration: doc }),
 	},
 	{
@@ -243,8 +244,8 @@ export const configs: Config[] = [
 			{ at: 'IndexDocument.Suffix', label: f.index },
 			{ at: 'ErrorDocument.Key', label: f.error },
 		],
-		load: async (Bucket, signal) => as(await read('s3/GetBucketWebsite', { Bucket }, signal)),
-		save: (Bucket, doc) => call('s3/PutBucketWebsite', { Bucket, WebsiteConfiguration: doc as never }),
+		load: async (Bucket, signal) => nonEmpty(await read('s3/GetBucketWebsite', { Bucket }, signal)),
+		save: (Bucket, doc) => call('s3/PutBucketWebsite', { Bucket, WebsiteConfiguration: doc }),
 		remove: (Bucket) => call('s3/DeleteBucketWebsite', { Bucket }),
 	},
 	{
@@ -254,8 +255,8 @@ export const configs: Config[] = [
 			{ at: 'LoggingEnabled.TargetBucket', label: f.target },
 			{ at: 'LoggingEnabled.TargetPrefix', label: f.targetPrefix },
 		],
-		load: async (Bucket, signal) => as(await read('s3/GetBucketLogging', { Bucket }, signal)),
-		save: (Bucket, doc) => call('s3/PutBucketLogging', { Bucket, BucketLoggingStatus: doc as never }),
+		load: async (Bucket, signal) => nonEmpty(await read('s3/GetBucketLogging', { Bucket }, signal)),
+		save: (Bucket, doc) => call('s3/PutBucketLogging', { Bucket, BucketLoggingStatus: doc }),
 		remove: (Bucket) => call('s3/PutBucketLogging', { Bucket, BucketLoggingStatus: {} }),
 	},
 	{
@@ -264,7 +265,7 @@ export const configs: Config[] = [
 			QueueConfigurations: [{ Id: 'all', QueueArn: 'arn:aws:sqs:REGION:ACCOUNT:TARGET', Events: ['s3:ObjectCreated:*'] }],
 		},
 		parts: [],
-		load: async (Bucket, signal) => as(await read('s3/GetBucketNotificationConfiguration', { Bucket }, signal)),
+		load: async (Bucket, signal) => nonEmpty(await read('s3/GetBucketNotificationConfiguration', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketNotificationConfiguration', { Bucket, NotificationConfiguration: doc }),
 		remove: (Bucket) => call('s3/PutBucketNotificationConfiguration', { Bucket, NotificationConfiguration: {} }),
 	},
@@ -284,8 +285,9 @@ export const configs: Config[] = [
 			],
 		},
 		parts: [],
-		load: async (Bucket, signal) => as((await read('s3/GetBucketReplication', { Bucket }, signal))?.ReplicationConfiguration),
-		save: (Bucket, doc) => call('s3/PutBucketReplication', { Bucket, ReplicationConfiguration: doc as never }),
+		load: async (Bucket, signal) =>
+			nonEmpty((await read('s3/GetBucketReplication', { Bucket }, signal))?.ReplicationConfiguration),
+		save: (Bucket, doc) => call('s3/PutBucketReplication', { Bucket, ReplicationConfiguration: doc }),
 		remove: (Bucket) => call('s3/DeleteBucketReplication', { Bucket }),
 	},
 	{
@@ -301,8 +303,8 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await read('s3/GetBucketRequestPayment', { Bucket }, signal)),
-		save: (Bucket, doc) => call('s3/PutBucketRequestPayment', { Bucket, RequestPaymentConfiguration: doc as never }),
+		load: async (Bucket, signal) => nonEmpty(await read('s3/GetBucketRequestPayment', { Bucket }, signal)),
+		save: (Bucket, doc) => call('s3/PutBucketRequestPayment', { Bucket, RequestPaymentConfiguration: doc }),
 	},
 	{
 		id: 'Acceleration',
@@ -317,7 +319,7 @@ export const configs: Config[] = [
 				],
 			},
 		],
-		load: async (Bucket, signal) => as(await read('s3/GetBucketAccelerateConfiguration', { Bucket }, signal)),
+		load: async (Bucket, signal) => nonEmpty(await read('s3/GetBucketAccelerateConfiguration', { Bucket }, signal)),
 		save: (Bucket, doc) => call('s3/PutBucketAccelerateConfiguration', { Bucket, AccelerateConfiguration: doc }),
 	},
 ];
@@ -326,16 +328,18 @@ export const configs: Config[] = [
 export function startOf(config: Config, bucket: string): Doc {
 	const { account = '', region = '' } = session.get() ?? {};
 	const names: Record<string, string> = { ACCOUNT: account, REGION: region, 'THIS-BUCKET': bucket };
-	return JSON.parse(JSON.stringify(config.start).replace(/ACCOUNT|REGION|THIS-BUCKET/g, (name) => names[name] || name)) as Doc;
+	return (
+		nonEmpty(JSON.parse(JSON.stringify(config.start).replace(/ACCOUNT|REGION|THIS-BUCKET/g, (name) => names[name] || name))) ?? {}
+	);
 }
 
 // withFilters gives rules without a filter an empty one, which S3 asks for: the form leaves empty members out.
 function withFilters(doc: Doc): Doc {
-	const rules = (doc.Rules as Doc[] | undefined) ?? [];
+	const rules = docs(doc.Rules);
 	return { ...doc, Rules: rules.map((r) => ('Filter' in r || 'Prefix' in r ? r : { ...r, Filter: { Prefix: '' } })) };
 }
 
 // withValues gives tags without a value an empty one.
 function withValues(doc: Doc): Doc {
-	return { TagSet: ((doc.TagSet as Doc[] | undefined) ?? []).map((t) => ({ Key: '', Value: '', ...t })) };
+	return { TagSet: docs(doc.TagSet).map((t) => ({ Key: '', Value: '', ...t })) };
 }

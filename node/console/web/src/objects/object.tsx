@@ -15,39 +15,48 @@ interface Props {
 	bucket: string;
 	name: string;
 	version: string | undefined;
+	marker: boolean; // the version is a delete marker
 	changed: () => void;
 	close: () => void;
 }
 
 // ObjectDialog shows an object or one of its versions, and what can be done with it.
-export function ObjectDialog({ bucket, name, version, changed, close }: Props) {
+export function ObjectDialog({ bucket, name, version, marker, changed, close }: Props) {
 	const of = { Bucket: bucket, Key: name, ...(version ? { VersionId: version } : {}) };
 	const head = useLoad(
 		async (signal) => {
-			const [about, tags, retention, hold] = await Promise.all([
-				attempt('s3/HeadObject', of, signal),
+			const [about, tags, lock] = await Promise.all([
+				marker ? undefined : call('s3/HeadObject', of, signal),
 				attempt('s3/GetObjectTagging', of, signal),
-				attempt('s3/GetObjectRetention', of, signal),
-				attempt('s3/GetObjectLegalHold', of, signal),
+				attempt('s3/GetObjectLockConfiguration', { Bucket: bucket }, signal),
 			]);
-			return { about, tags: tags?.TagSet, retention: retention?.Retention, hold: hold?.LegalHold };
+			return { about, tags: tags && (tags.TagSet ?? []), lock };
 		},
-		[bucket, name, version],
+		[bucket, name, version, marker],
 	);
 	const file = name.split('/').pop() || name;
 	const [share, setShare] = useState(false);
 	const about = head.data?.about;
 	const at = version ? `versionId=${encodeURIComponent(version)}&` : '';
-	const restore = useAction(async () => {
-		if (about) {
-			const source = `${bucket}/${encodeURIComponent(name)}?versionId=${encodeURIComponent(version ?? '')}`;
-			await call('s3/CopyObject', { Bucket: bucket, Key: name, CopySource: source });
-		} else {
-			await call('s3/DeleteObject', of);
-		}
+	const [confirm, dialog] = useConfirm(() => {
 		changed();
 		close();
 	});
+	const CopySource = `${bucket}/${encodeURIComponent(name)}?versionId=${encodeURIComponent(version ?? '')}`;
+	const restore = () =>
+		confirm({
+			title: objects.restore,
+			action: objects.restore,
+			warning: objects.restoreWarning,
+			act: () => call('s3/CopyObject', { Bucket: bucket, Key: name, CopySource }),
+		});
+	const undelete = () =>
+		confirm({
+			title: objects.undelete,
+			action: objects.undelete,
+			warning: objects.undeleteWarning,
+			act: () => call('s3/DeleteObject', of),
+		});
 	return (
 		<Dialog title={file} close={close} wide>
 			{!head.data ? (
@@ -78,12 +87,12 @@ export function ObjectDialog({ bucket, name, version, changed, close }: Props) {
 							</>
 						)}
 						{version && (
-							<Button icon={RotateCcw} busy={restore.busy} onClick={() => void restore.run()}>
-								{about ? objects.restore : objects.undelete}
+							<Button icon={RotateCcw} onClick={marker ? undelete : restore}>
+								{marker ? objects.undelete : objects.restore}
 							</Button>
 						)}
 					</div>
-					<Failure of={restore.error} />
+					{dialog}
 					{share && <Share bucket={bucket} name={name} version={version} />}
 					{about && (
 						<>
@@ -106,14 +115,16 @@ export function ObjectDialog({ bucket, name, version, changed, close }: Props) {
 									...Object.entries(about.Metadata ?? {}).map(([k, v]): [string, string] => [`x-amz-meta-${k}`, v]),
 								]}
 							/>
-							<TagEditor
-								tags={head.data.tags ?? []}
-								save={async (tags) => {
-									await call('s3/PutObjectTagging', { ...of, Tagging: { TagSet: tags } });
-									head.reload();
-								}}
-							/>
-							{(head.data.retention || head.data.hold || about.ObjectLockMode) && (
+							{head.data.tags && (
+								<TagEditor
+									tags={head.data.tags}
+									save={async (tags) => {
+										await call('s3/PutObjectTagging', { ...of, Tagging: { TagSet: tags } });
+										head.reload();
+									}}
+								/>
+							)}
+							{(head.data.lock || about.ObjectLockLegalHoldStatus || about.ObjectLockMode) && (
 								<Lock
 									of={of}
 									mode={about.ObjectLockMode}
@@ -211,9 +222,14 @@ interface LockProps {
 function Lock({ of, mode, until, hold, done }: LockProps) {
 	const [kind, setKind] = useState(mode ?? 'GOVERNANCE');
 	const [day, setDay] = useState(until?.slice(0, 10) ?? '');
+	const retain = () => call('s3/PutObjectRetention', { ...of, Retention: { Mode: kind, RetainUntilDate: `${day}T00:00:00Z` } });
 	const keep = useAction(async () => {
-		await call('s3/PutObjectRetention', { ...of, Retention: { Mode: kind, RetainUntilDate: `${day}T00:00:00Z` } });
-		done();
+		if (kind === 'COMPLIANCE') {
+			confirm({ title: objects.saveRetention, action: objects.saveRetention, warning: objects.complianceWarning, act: retain });
+		} else {
+			await retain();
+			done();
+		}
 	});
 	const setHold = (Status: 'ON' | 'OFF') => call('s3/PutObjectLegalHold', { ...of, LegalHold: { Status } });
 	const holding = useAction(async () => {
@@ -240,7 +256,7 @@ function Lock({ of, mode, until, hold, done }: LockProps) {
 			/>
 			<Failure of={holding.error} />
 			{dialog}
-			<Form action={words.save} busy={keep.busy} error={keep.error} send={() => void keep.run()}>
+			<Form action={objects.saveRetention} busy={keep.busy} error={keep.error} send={() => void keep.run()}>
 				<Choice
 					label={objects.mode}
 					value={kind}

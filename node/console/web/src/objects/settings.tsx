@@ -1,16 +1,17 @@
 import { ChevronRight } from 'lucide-preact';
 import { useMemo, useState } from 'preact/hooks';
 import { attempt } from '../lib/api';
+import type { Doc } from '../lib/doc';
 import { useAction, useLoad } from '../lib/load';
 import { place, query } from '../lib/router';
 import { objects, words } from '../text';
 import { Badge, Button, Card, Failure, Loading } from '../ui/basic';
 import { useConfirm } from '../ui/dialog';
-import { type Doc, DocForm } from '../ui/docform';
+import { DocForm } from '../ui/docform';
 import { Form } from '../ui/form';
 import { PolicyProblem, usePolicyCheck } from '../ui/policy';
 import { type Config, configs, startOf } from './configs';
-import { type Summary, summarize, weakens } from './summary';
+import { irreversible, type Summary, summarize, weakens } from './summary';
 
 interface Loaded {
 	config: Config;
@@ -92,8 +93,9 @@ function Editor({
 	const [confirm, dialog] = useConfirm(done);
 	const warning = objects.configWarning[config.id] ?? objects.removeWarning;
 	const save = useAction(async () => {
-		if (now && doc && weakens(config.id, doc, now)) {
-			confirm({ title: objects.change(name), action: words.save, warning, act: () => config.save(bucket, now) });
+		const risk = now && (doc && weakens(config.id, doc, now) ? warning : irreversible(config.id, now));
+		if (now && risk) {
+			confirm({ title: objects.change(name), action: words.save, warning: risk, act: () => config.save(bucket, now) });
 		} else if (now) {
 			await config.save(bucket, now);
 			done();

@@ -1,6 +1,6 @@
+import { type Doc, docs, get } from '../lib/doc';
 import { objects } from '../text';
 import type { Tone } from '../ui/basic';
-import { type Doc, get } from '../ui/docform';
 
 // Summary is the badge of a bucket's setting.
 export interface Summary {
@@ -89,4 +89,13 @@ export function weakens(id: string, from: Doc, to: Doc): boolean {
 		default:
 			return false;
 	}
+}
+
+// irreversible returns a warning if a setting deletes data, or locks it so that nobody can delete it.
+export function irreversible(id: string, doc: Doc): string | undefined {
+	const expires = (rule: Doc) => rule.Status === 'Enabled' && (rule.Expiration || rule.NoncurrentVersionExpiration);
+	if (id === 'Lifecycle' && docs(doc.Rules).some(expires)) {
+		return objects.expiryWarning;
+	}
+	return id === 'ObjectLock' && retention(doc, 'Mode') === 'COMPLIANCE' ? objects.complianceWarning : undefined;
 }

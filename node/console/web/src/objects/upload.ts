@@ -161,18 +161,27 @@ async function resumed(u: Upload, id: string | null): Promise<{ id: string; part
 	}
 }
 
+const isFile = (e: FileSystemEntry): e is FileSystemFileEntry => e.isFile;
+const isDirectory = (e: FileSystemEntry): e is FileSystemDirectoryEntry => e.isDirectory;
+
+// createFolder stores an empty object whose key ends with a slash, as other tools do.
+export async function createFolder(bucket: string, key: string): Promise<void> {
+	await put(objectURL(bucket, key), new Blob(), new AbortController().signal, () => undefined);
+	noteCommand(`aws s3api put-object --bucket ${bucket} --key ${quoted(key)}`);
+}
+
 // dropped returns the files that were dropped, with those in folders.
 export async function dropped(data: DataTransfer): Promise<{ name: string; file: File }[]> {
 	const entries = [...data.items].map((i) => i.webkitGetAsEntry()).filter((e) => e !== null);
 	const out: { name: string; file: File }[] = [];
 	const walk = async (entry: FileSystemEntry): Promise<void> => {
-		if (entry.isFile) {
-			const file = await new Promise<File>((done, fail) => (entry as FileSystemFileEntry).file(done, fail));
+		if (isFile(entry)) {
+			const file = await new Promise<File>((done, fail) => entry.file(done, fail));
 			out.push({ name: entry.fullPath.replace(/^\//, ''), file });
 			return;
 		}
-		const reader = (entry as FileSystemDirectoryEntry).createReader();
-		for (;;) {
+		const reader = isDirectory(entry) && entry.createReader();
+		while (reader) {
 			const some = await new Promise<FileSystemEntry[]>((done, fail) => reader.readEntries(done, fail));
 			if (some.length === 0) {
 				return;

@@ -1,78 +1,36 @@
-import { call } from '../lib/api';
 import { bytes, number } from '../lib/format';
 import { useLoad } from '../lib/load';
 import { objects } from '../text';
-import { Card, Empty, Failure, Loading } from '../ui/basic';
+import { Card, Failure, Loading } from '../ui/basic';
 import { Chart } from '../ui/lazy';
+import { currentSize, dailySizes, qualified } from './size';
 
 const days = 90;
 
 // Usage shows how much the bucket has held over time.
 export function Usage({ bucket }: { bucket: string }) {
-	const history = useLoad(
-		async (signal) => {
-			const metric = (Id: string, MetricName: string, StorageType: string) => ({
-				Id,
-				MetricStat: {
-					Metric: {
-						Namespace: 'AWS/S3',
-						MetricName,
-						Dimensions: [
-							{ Name: 'BucketName', Value: bucket },
-							{ Name: 'StorageType', Value: StorageType },
-						],
-					},
-					Period: 86400,
-					Stat: 'Average',
-				},
-			});
-			const now = Date.now();
-			const out = await call(
-				'monitoring/GetMetricData',
-				{
-					StartTime: new Date(now - days * 86400_000).toISOString(),
-					EndTime: new Date(now + 86400_000).toISOString(),
-					ScanBy: 'TimestampAscending',
-					MetricDataQueries: [
-						metric('size', 'BucketSizeBytes', 'StandardStorage'),
-						metric('count', 'NumberOfObjects', 'AllStorageTypes'),
-					],
-				},
-				signal,
-			);
-			return (out.MetricDataResults ?? []).map((r) => ({
-				times: (r.Timestamps ?? []).map((t) => Date.parse(t) / 1000),
-				values: r.Values ?? [],
-			}));
-		},
-		[bucket],
+	const sizes = useLoad((signal) => Promise.all([dailySizes(bucket, days, signal), currentSize(bucket, signal)]), [bucket]);
+	if (!sizes.data) {
+		return sizes.error ? <Failure of={sizes.error} /> : <Loading />;
+	}
+	const [daily, now] = sizes.data;
+	const history = now?.accuracy === 'exact' ? [...daily, now] : daily;
+	const chart = (name: string, of: 'bytes' | 'count', unit: (n: number) => string) => (
+		<Card title={`${name}: ${qualified(now, unit(now?.[of] ?? 0))}`}>
+			<Chart
+				label={name}
+				times={history.map((s) => s.time)}
+				series={[{ name, values: history.map((s) => s[of]) }]}
+				unit={unit}
+				height={220}
+			/>
+		</Card>
 	);
-	const [size, count] = history.data ?? [];
-	if (!size || !count) {
-		return history.error ? <Failure of={history.error} /> : <Loading />;
-	}
-	if (size.times.length === 0) {
-		return <Empty title={objects.noUsage} />;
-	}
 	return (
-		<div class="grid">
-			<Card title={objects.bytesStored}>
-				<Chart
-					label={objects.bytesStored}
-					times={size.times}
-					series={[{ name: objects.bytesStored, values: size.values }]}
-					unit={bytes}
-				/>
-				<p class="quiet">{objects.usageHint}</p>
-			</Card>
-			<Card title={objects.objectsStored}>
-				<Chart
-					label={objects.objectsStored}
-					times={count.times}
-					series={[{ name: objects.objectsStored, values: count.values }]}
-					unit={number}
-				/>
-			</Card>
-		</div>
+		<>
+			{chart(objects.bytesStored, 'bytes', bytes)}
+			{chart(objects.objectsStored, 'count', number)}
+			<p class="quiet">{objects.usageHint}</p>
+		</>
 	);
 }

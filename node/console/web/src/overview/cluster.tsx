@@ -1,18 +1,15 @@
 import { CircleCheck } from 'lucide-preact';
-import { useRef } from 'preact/hooks';
 import type { Observed, Problem, Status } from '../api.gen';
 import { operate } from '../lib/api';
 import { bytes, number, percent } from '../lib/format';
 import { useLoad } from '../lib/load';
-import { rate, type Sample, sample, total } from '../lib/metrics';
+import { sample, total, traffic } from '../lib/metrics';
 import { overview as words } from '../text';
 import { Card, Failure, Loading, Marked, Meter, Notice } from '../ui/basic';
 import { Chart } from '../ui/lazy';
-import { Activity } from './activity';
 import { Honeycomb } from './comb';
 
 const every = 5000;
-const kept = 120; // samples: ten minutes
 
 // ClusterPart shows operators how the cluster is.
 export function ClusterPart() {
@@ -34,68 +31,53 @@ export function ClusterPart() {
 	return (
 		<>
 			{now.error !== undefined && <Failure of={now.error} />}
-			<div class="two">
-				<div class="stack">
-					<Card title={words.nodes}>
-						<Honeycomb status={status} />
+			<div class="halves">
+				<Card title={words.nodes}>
+					<Honeycomb status={status} />
+				</Card>
+				{problems.length === 0 ? (
+					<Card title={words.healthy} class="fine">
+						<p class="row">
+							<CircleCheck size={20} aria-hidden="true" />
+							{words.healthyHint}
+						</p>
 					</Card>
-					<Figures />
-				</div>
-				<div class="stack">
-					{problems.length === 0 ? (
-						<Card title={words.healthy} class="fine">
-							<p class="row">
-								<CircleCheck size={20} aria-hidden="true" />
-								{words.healthyHint}
-							</p>
-						</Card>
-					) : (
-						<Card title={words.problems(problems.length)}>
-							{problems.map((p) => (
-								<Notice key={p.what} tone="warn">
+				) : (
+					<Card title={words.problems(problems.length)}>
+						{problems.map((p) => (
+							<Notice key={p.what} tone="warn">
+								<p>
+									<strong>
+										<Marked text={p.what} />
+									</strong>
+								</p>
+								{p.costs && (
 									<p>
-										<strong>
-											<Marked text={p.what} />
-										</strong>
+										<Marked text={p.costs} />
 									</p>
-									{p.costs && (
-										<p>
-											<Marked text={p.costs} />
-										</p>
-									)}
-									<p>
-										<Marked text={p.do} />
-									</p>
-								</Notice>
-							))}
-						</Card>
-					)}
-					<Activity />
-				</div>
+								)}
+								<p>
+									<Marked text={p.do} />
+								</p>
+							</Notice>
+						))}
+					</Card>
+				)}
 			</div>
+			<Figures />
 		</>
 	);
 }
 
-// Figures shows what the nodes measure, as long as the page is open.
+// Figures shows what the nodes measure: the traffic of the last hour, and capacity.
 function Figures() {
-	const history = useRef<Sample[]>([]);
-	const now = useLoad(
-		async (signal) => {
-			const next = sample(await operate<Observed[]>('GET', 'observe?seconds=0', undefined, signal));
-			history.current = [...history.current, next].slice(-kept);
-			return history.current;
-		},
-		[],
-		{ every },
-	);
-	const all = now.data;
-	const last = all?.at(-1);
-	if (!all || !last) {
-		return now.error ? <Failure of={now.error} /> : null;
+	const now = useLoad((signal) => operate<Observed[]>('GET', 'observe?seconds=0', undefined, signal), [], { every: 15_000 });
+	if (!now.data) {
+		return now.error ? <Failure of={now.error} /> : <Loading />;
 	}
-	const times = all.map((s) => s.at / 1000);
-	const rates = (name: string) => all.map((s, i) => rate(s, all[i - 1], name));
+	const last = sample(now.data);
+	const history = traffic(now.data);
+	const times = history.map((p) => p.time);
 	const room = total(last, 'hive_disk_total_bytes');
 	const free = Math.max(0, total(last, 'hive_disk_free_bytes') - total(last, 'hive_disk_reserve_bytes'));
 	const vcpus = total(last, 'hive_instance_vcpus');
@@ -103,14 +85,13 @@ function Figures() {
 	const memory = total(last, 'hive_instance_memory_bytes');
 	const given = total(last, 'hive_instance_memory_promised_bytes');
 	return (
-		<div class="grid">
+		<div class="figures">
 			<Card title={words.requests}>
 				<Chart
 					label={words.requests}
 					times={times}
-					series={[{ name: words.requests, values: rates('hive_api_requests_total') }]}
+					series={[{ name: words.requests, values: history.map((p) => p.requests) }]}
 					unit={number}
-					span={600}
 				/>
 			</Card>
 			<Card title={words.traffic}>
@@ -118,11 +99,10 @@ function Figures() {
 					label={words.traffic}
 					times={times}
 					series={[
-						{ name: words.received, values: rates('hive_api_received_bytes_total') },
-						{ name: words.sent, values: rates('hive_api_sent_bytes_total') },
+						{ name: words.received, values: history.map((p) => p.received_bytes) },
+						{ name: words.sent, values: history.map((p) => p.sent_bytes) },
 					]}
 					unit={(n) => `${bytes(n)}/s`}
-					span={600}
 				/>
 			</Card>
 			<Card title={words.storage}>

@@ -1,4 +1,5 @@
 import { Archive, HardDrive, type LucideIcon, Network, Server, Users } from 'lucide-preact';
+import { listInstances } from '../instances/data';
 import { attempt, call, every, session } from '../lib/api';
 import { number } from '../lib/format';
 import { useLoad } from '../lib/load';
@@ -14,7 +15,7 @@ export function Overview() {
 		<Page title={words.title}>
 			{who?.operator && <ClusterPart />}
 			<AccountPart />
-			{!who?.operator && <Activity />}
+			<Activity />
 		</Page>
 	);
 }
@@ -33,7 +34,7 @@ async function counts(signal: AbortSignal) {
 	};
 	const [buckets, instances, volumes, networks, summary] = await Promise.all([
 		count(async () => (await call('s3/ListBuckets', {}, signal)).Buckets ?? []),
-		count(async () => (await every('ec2/DescribeInstances', {}, 'Reservations', signal)).flatMap((r) => r.Instances ?? [])),
+		count(async () => (await listInstances(signal)).filter((i) => i.State?.Name !== 'terminated')),
 		count(() => every('ec2/DescribeVolumes', {}, 'Volumes', signal)),
 		count(() => every('ec2/DescribeVpcs', {}, 'Vpcs', signal)),
 		attempt('iam/GetAccountSummary', {}, signal),

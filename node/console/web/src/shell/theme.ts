@@ -2,10 +2,10 @@ import { store } from '../lib/store';
 
 type Theme = 'light' | 'dark';
 
-const kept = localStorage.getItem('theme') as Theme | null;
+const kept = localStorage.getItem('theme');
 const wish = matchMedia('(prefers-color-scheme: dark)');
 
-export const theme = store<Theme>(kept ?? (wish.matches ? 'dark' : 'light'));
+export const theme = store<Theme>(kept === 'dark' || kept === 'light' ? kept : wish.matches ? 'dark' : 'light');
 
 const show = () => {
 	document.documentElement.dataset.theme = theme.get();

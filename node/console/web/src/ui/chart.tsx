@@ -1,5 +1,7 @@
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
+import { theme } from '../shell/theme';
+import { words } from '../text';
 
 // Series is a line of a chart: one value for each time, or null where none is known.
 export interface Series {
@@ -18,13 +20,30 @@ function moment(seconds: number): string {
 	return at.getHours() + at.getMinutes() === 0 ? day.format(at) : clock.format(at);
 }
 
-const least = 120; // seconds that are shown at least
+const least = 300; // seconds that are shown at least
 
 // within returns the times that a chart shows: the last ones, and no longer than there are values.
 function within(times: number[], span: number): [number, number] {
-	const last = times.at(-1) ?? 0;
+	const last = times.at(-1) ?? Date.now() / 1000;
 	return [Math.max(last - span, Math.min(times[0] ?? last, last - least)), last];
 }
+
+const font = '11px system-ui';
+
+// axisWidth returns the pixels that the longest label of the value axis needs.
+function axisWidth(plot: uPlot, labels: string[] | null): number {
+	plot.ctx.save();
+	plot.ctx.font = font;
+	const widths = (labels ?? []).map((text) => plot.ctx.measureText(text).width);
+	plot.ctx.restore();
+	return Math.ceil(Math.max(20, ...widths)) + 12;
+}
+
+// Ticks are at least a minute apart, because their labels have no seconds.
+const timeSteps = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1440, 2880, 10080, 20160, 43200].map((m) => m * 60);
+
+// Sizes have round labels at powers of two.
+const binarySteps = Array.from({ length: 53 }, (_, i) => 2 ** i);
 
 // Chart shows how numbers change. times are Unix seconds.
 export default function Chart({
@@ -32,7 +51,7 @@ export default function Chart({
 	times,
 	series,
 	unit,
-	height = 160,
+	height = 180,
 	most,
 	span,
 }: {
@@ -49,14 +68,19 @@ export default function Chart({
 	latest.current = { times, series };
 	const names = series.map((s) => s.name).join('\n');
 	useEffect(() => {
-		const box = place.current as HTMLDivElement;
+		const box = place.current;
+		if (!box) {
+			return;
+		}
 		const style = getComputedStyle(document.documentElement);
 		const colour = (name: string) => style.getPropertyValue(name).trim();
 		const axis = {
 			stroke: colour('--text-soft'),
 			grid: { stroke: colour('--border'), width: 1 },
 			ticks: { show: false },
-			font: '11px system-ui',
+			font,
+			labelFont: font,
+			labelSize: 16,
 		};
 		const plot = new uPlot(
 			{
@@ -68,18 +92,25 @@ export default function Chart({
 						label: s.name,
 						stroke: colour(lines[i % lines.length] ?? ''),
 						width: 1.5,
-						points: { show: false },
+						// A value without neighbors has no line.
+						points: { size: 5, show: (u: uPlot) => u.data[0].length < 3 },
 					})),
 				],
 				axes: [
-					{ ...axis, values: (_: uPlot, ticks: number[]) => ticks.map(moment) },
-					{ ...axis, size: 64, values: (_: uPlot, ticks: number[]) => ticks.map(unit) },
-				],
-				scales: {
-					x: {
-						range: (_, min, max) => (span ? within(latest.current.times, span) : [min, max]),
+					{ ...axis, label: words.localTime, size: 24, incrs: timeSteps, values: (_, ticks) => ticks.map(moment) },
+					{
+						...axis,
+						label,
+						size: axisWidth,
+						space: 24,
+						...(unit(1024).includes('KiB') ? { incrs: binarySteps } : {}),
+						values: (_, ticks) => ticks.map(unit),
 					},
-					y: { range: (_, __, max) => [0, most ?? Math.max(max * 1.1, 0.01)] },
+				],
+				padding: [10, 20, 0, 2],
+				scales: {
+					x: { range: () => within(latest.current.times, span ?? Number.POSITIVE_INFINITY) },
+					y: { range: (_, __, max) => [0, most ?? Math.max(max * 1.1, 1)] },
 				},
 				legend: { show: false },
 				cursor: { drag: { x: false, y: false } },
@@ -95,7 +126,7 @@ export default function Chart({
 			resize.disconnect();
 			plot.destroy();
 		};
-	}, [names, height]);
+	}, [names, height, span, theme.use()]);
 	const redraw = useRef<(() => void) | undefined>(undefined);
 	useEffect(() => redraw.current?.(), [times, series]);
 
@@ -103,6 +134,7 @@ export default function Chart({
 	return (
 		<div>
 			<div class="chart" ref={place} role="img" aria-label={`${label}. ${last}`} />
+			{times.length === 0 && <p class="quiet">{words.noData}</p>}
 			{series.length > 1 && (
 				<p class="legend" aria-hidden="true">
 					{series.map((s) => (

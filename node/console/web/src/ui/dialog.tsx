@@ -45,6 +45,47 @@ export function Dialog({
 	);
 }
 
+// FormDialog is a dialog with one form. It closes when act succeeds, and stays open while act runs, so that its error
+// is seen. error is a failure to load the form's choices.
+export function FormDialog({
+	title,
+	action,
+	act,
+	close,
+	error,
+	children,
+	...rest
+}: {
+	title?: string;
+	action: string;
+	act: () => Promise<unknown>;
+	close: () => void;
+	error?: unknown;
+	danger?: boolean;
+	disabled?: boolean;
+	children: ComponentChildren;
+}) {
+	const doing = useAction(async () => {
+		await act();
+		close();
+	});
+	const cancel = () => !doing.busy && close();
+	return (
+		<Dialog title={title ?? action} close={cancel}>
+			<Form
+				{...rest}
+				action={action}
+				busy={doing.busy}
+				error={doing.error ?? error}
+				cancel={doing.busy ? undefined : close}
+				send={() => void doing.run()}
+			>
+				{children}
+			</Form>
+		</Dialog>
+	);
+}
+
 // Confirm asks before something is done that cannot be undone. With type, people have to type that text.
 export function Confirm({
 	title,

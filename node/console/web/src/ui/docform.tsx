@@ -1,12 +1,10 @@
 import { Plus, Trash2 } from 'lucide-preact';
 import { useState } from 'preact/hooks';
+import { type Doc, docs, get, isDoc } from '../lib/doc';
 import { words } from '../text';
 import { Button } from './basic';
 import { Choice, Text, Tick } from './form';
 import { JSONEditor } from './lazy';
-
-// Doc is a document as AWS has it, such as the rules of a bucket's lifecycle.
-export type Doc = Record<string, unknown>;
 
 // Part is a field of a form for a document, or a list of things with fields.
 export type Part =
@@ -19,17 +17,13 @@ export type Part =
 	  }
 	| { at: string; list: string; add: string; start: Doc; parts: Part[] };
 
-// get returns the value at a path with dots.
-export function get(doc: Doc, at: string): unknown {
-	return at.split('.').reduce<unknown>((value, name) => (value as Doc | undefined)?.[name], doc);
-}
-
 // put returns the document with another value. Members that have become empty are left out.
 function put(doc: Doc, at: string, value: unknown): Doc {
 	const [name = '', ...rest] = at.split('.');
-	const inner = rest.length > 0 ? put((doc[name] as Doc | undefined) ?? {}, rest.join('.'), value) : value;
+	const old = doc[name];
+	const inner = rest.length > 0 ? put(isDoc(old) ? old : {}, rest.join('.'), value) : value;
 	const out = { ...doc, [name]: inner };
-	const empty = inner === '' || inner === undefined || (rest.length > 0 && Object.keys(inner as Doc).length === 0);
+	const empty = inner === '' || inner === undefined || (rest.length > 0 && isDoc(inner) && Object.keys(inner).length === 0);
 	if (empty) {
 		delete out[name];
 	}
@@ -43,7 +37,7 @@ function Fields({ doc, parts, set }: { doc: Doc; parts: Part[]; set: (doc: Doc) 
 				const value = get(doc, p.at);
 				const change = (v: unknown) => set(put(doc, p.at, v));
 				if ('list' in p) {
-					const items = (value as Doc[] | undefined) ?? [];
+					const items = docs(value);
 					return (
 						<div class="stack" key={p.at}>
 							{items.map((item, i) => (
@@ -73,7 +67,7 @@ function Fields({ doc, parts, set }: { doc: Doc; parts: Part[]; set: (doc: Doc) 
 					return <Choice key={p.at} {...common} options={p.options} value={String(value ?? '')} set={change} />;
 				}
 				if (p.kind === 'lines') {
-					const lines = ((value as string[] | undefined) ?? []).join(', ');
+					const lines = Array.isArray(value) ? value.join(', ') : '';
 					return <Lines key={p.at} {...common} text={lines} set={change} />;
 				}
 				if (p.kind === 'number') {
@@ -147,8 +141,8 @@ export function DocForm({
 	const byText = (t: string) => {
 		setText(t);
 		try {
-			const d = JSON.parse(t) as Doc;
-			if (typeof d === 'object' && d && !Array.isArray(d)) {
+			const d: unknown = JSON.parse(t);
+			if (isDoc(d)) {
 				setLast(d);
 				set(d);
 				return;

@@ -46,10 +46,13 @@ export default function JSONEditor({
 
 	useEffect(() => {
 		// Below a shadow root the editor adds its styles by script. Elsewhere it writes them into the page, which the page's policy forbids.
-		const box = place.current as HTMLDivElement;
+		const box = place.current;
+		if (!box) {
+			return;
+		}
 		const root = box.shadowRoot ?? box.attachShadow({ mode: 'open' });
 		const editor = new EditorView({
-			parent: root as unknown as Element,
+			parent: root,
 			root,
 			state: EditorState.create({
 				doc: value,

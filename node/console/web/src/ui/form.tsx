@@ -59,7 +59,7 @@ export function Text({ label, hint, error, value, set, type = 'text', ...rest }:
 				{...rest}
 				{...described(id, { label, hint, error })}
 				id={id}
-				type={type as 'text'}
+				{...(type === 'password' ? { type, list: undefined } : { type })}
 				value={value}
 				onInput={(e) => set(e.currentTarget.value)}
 				autocomplete={rest.autocomplete ?? 'off'}

@@ -20,14 +20,14 @@ export function Menu({ label, items, icon: Icon }: { label: ComponentChildren; i
 			return;
 		}
 		around.current?.querySelector<HTMLElement>('[role=menuitem]:not(:disabled)')?.focus();
-		const outside = (e: Event) => !around.current?.contains(e.target as Node) && set(false);
+		const outside = (e: Event) => e.target instanceof Node && !around.current?.contains(e.target) && set(false);
 		document.addEventListener('pointerdown', outside);
 		return () => document.removeEventListener('pointerdown', outside);
 	}, [open]);
 
 	const key = (e: KeyboardEvent) => {
 		const all = [...(around.current?.querySelectorAll<HTMLElement>('[role=menuitem]:not(:disabled)') ?? [])];
-		const at = all.indexOf(document.activeElement as HTMLElement);
+		const at = all.findIndex((item) => item.matches(':focus'));
 		const step = { ArrowDown: 1, ArrowUp: -1 }[e.key];
 		if (e.key === 'Escape' && open) {
 			set(false);

@@ -53,6 +53,7 @@ interface TableProps<T> {
 	tools?: ComponentChildren;
 	sort?: string; // name of the column that it is sorted by at first
 	descending?: boolean;
+	partial?: boolean; // the rows may be part of a longer list, so the page has to search on the server
 }
 
 const pageSize = 50;
@@ -97,20 +98,21 @@ export function Table<T extends object>(props: TableProps<T>) {
 	if (rows === undefined) {
 		return <Loading />;
 	}
+	const searchable = (rows.length > few || Boolean(globalFilter)) && !props.partial;
 	const shown = table.getRowModel().rows;
 	const found = table.getFilteredRowModel().rows.length;
 	return (
 		<div class="table-around">
-			{(rows.length > few || props.tools) && (
+			{(searchable || props.tools) && (
 				<div class="table-tools">
-					{rows.length > few && (
+					{searchable && (
 						<label class="search">
 							<Search size={15} aria-hidden="true" />
 							<input
 								type="search"
 								aria-label={words.searchIn(label)}
 								placeholder={words.search}
-								value={(globalFilter as string | undefined) ?? ''}
+								value={String(globalFilter ?? '')}
 								onInput={(e) => {
 									table.setGlobalFilter(e.currentTarget.value);
 									table.setPageIndex(0);

@@ -1,4 +1,4 @@
-import type { ComponentChildren } from 'preact';
+import type { ComponentChildren, TargetedKeyboardEvent } from 'preact';
 import { useId } from 'preact/hooks';
 import { place, query } from '../lib/router';
 
@@ -17,14 +17,14 @@ export function Tabs({ tabs, param = 'tab', label }: { tabs: Tab[]; param?: stri
 		return null;
 	}
 	const open = (t: Tab | undefined) => t && query({ [param]: t === tabs[0] ? undefined : t.id });
-	const key = (e: KeyboardEvent) => {
+	const key = (e: TargetedKeyboardEvent<HTMLDivElement>) => {
 		const at = tabs.indexOf(chosen);
 		const to = { ArrowRight: at + 1, ArrowLeft: at - 1, Home: 0, End: tabs.length - 1 }[e.key];
 		if (to !== undefined) {
 			e.preventDefault();
 			const next = (to + tabs.length) % tabs.length;
 			open(tabs[next]);
-			(e.currentTarget as HTMLElement).querySelectorAll<HTMLElement>('[role=tab]')[next]?.focus();
+			e.currentTarget.querySelectorAll<HTMLElement>('[role=tab]')[next]?.focus();
 		}
 	};
 	return (

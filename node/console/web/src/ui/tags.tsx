@@ -10,12 +10,31 @@ export interface Tag {
 	Value: string;
 }
 
+// isReserved tells whether a service has set a tag. Users can neither change nor remove those.
+const isReserved = (t: Tag) => t.Key.startsWith('aws:');
+
+interface Props {
+	tags: Partial<Tag>[];
+	// save gets the user's tags and the keys that were removed. Neither has reserved tags.
+	save: (tags: Tag[], removed: string[]) => Promise<void>;
+}
+
 // TagEditor shows the tags of something. They are saved together.
-export function TagEditor({ tags, save }: { tags: { Key?: string; Value?: string }[]; save: (tags: Tag[]) => Promise<void> }) {
+export function TagEditor({ tags, save }: Props) {
 	const all = tags.map((t) => ({ Key: t.Key ?? '', Value: t.Value ?? '' }));
+	const own = all.filter((t) => !isReserved(t));
 	const [now, set] = useState<Tag[] | undefined>();
 	const saving = useAction(async () => {
-		await save((now ?? []).filter((t) => t.Key));
+		const entered = (now ?? []).filter((t) => t.Key || t.Value);
+		const keys = entered.map((t) => t.Key);
+		const invalid = keys.find((key, i) => !key || keys.indexOf(key) < i);
+		if (invalid !== undefined) {
+			throw new Error(invalid ? words.duplicateTag(invalid) : words.tagWithoutKey);
+		}
+		await save(
+			entered,
+			own.map((t) => t.Key).filter((key) => !keys.includes(key)),
+		);
 		set(undefined);
 	});
 	if (!now) {
@@ -29,7 +48,7 @@ export function TagEditor({ tags, save }: { tags: { Key?: string; Value?: string
 						{t.Value && ` = ${t.Value}`}
 					</Badge>
 				))}
-				<Button kind="quiet" onClick={() => set(all.length ? all : [{ Key: '', Value: '' }])}>
+				<Button kind="quiet" onClick={() => set(own.length ? own : [{ Key: '', Value: '' }])}>
 					{words.editTags}
 				</Button>
 			</div>

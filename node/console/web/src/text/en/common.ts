@@ -28,4 +28,11 @@ export const words = {
 	key: 'Key',
 	value: 'Value',
 	notJSON: 'Invalid JSON.',
+	notUndone: (cause: string, failures: string[]) =>
+		`${cause} Some earlier steps could not be undone: ${failures.join(' ')} Commands lists the changes that were made.`,
+	timedOut: (what: string) => `Timed out waiting for ${what}. Check its state and try again.`,
+	duplicateTag: (key: string) => `The key ${key} is used twice. Tag keys must be unique.`,
+	tagWithoutKey: 'A tag has a value but no key. Enter a key or remove the tag.',
+	localTime: 'Local time',
+	noData: 'No data yet',
 };

@@ -16,6 +16,7 @@ export const overview = {
 	zone: (zone: string) => `Zone ${zone}`,
 	ofDisk: (health: string) => ` of disk space in use, ${health}`,
 	activity: 'Activity',
+	toTrail: 'View audit trail',
 	waiting: 'Changes appear here as they happen.',
 	yourAccount: 'Your account',
 	firstBucket: 'Store objects',
