@@ -51,7 +51,7 @@ export async function ensureSSHGroup(VpcId: string, onFailure: OnFailure): Promi
 }
 
 // loginOf guesses the default user from the name of a cloud image.
-const loginOf = (image = '') => image.toLowerCase().match(/ubuntu|debian|alpine|rocky|fedora/)?.[0] ?? 'ec2-user';
+const loginOf = (image = '') => image.toLowerCase().match(/ubuntu|debian|alpine|rocky|fedora|freebsd/)?.[0] ?? 'ec2-user';
 
 // SSH shows the command that logs in to a running instance, and offers to add what is missing for it.
 export function SSH({ i, done }: { i: Ec2Instance; done: () => void }) {

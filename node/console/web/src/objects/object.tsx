@@ -255,7 +255,6 @@ function Lock({ of, mode, until, hold, done }: LockProps) {
 				set={(on) => (on ? void holding.run() : release())}
 			/>
 			<Failure of={holding.error} />
-			{dialog}
 			<Form action={objects.saveRetention} busy={keep.busy} error={keep.error} send={() => void keep.run()}>
 				<Choice
 					label={objects.mode}
@@ -268,6 +267,7 @@ function Lock({ of, mode, until, hold, done }: LockProps) {
 				/>
 				<Text label={objects.until} hint={objects.retentionHint} type="date" value={day} set={setDay} required />
 			</Form>
+			{dialog}
 		</fieldset>
 	);
 }
