@@ -70,7 +70,7 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
-			t.Logf("%sCPU time: %v", out, cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
+			t.Logf("%s", out)
 		})
 	}
 	if ran[outageFlow] {

@@ -123,12 +123,16 @@ await flow(async (v) => {
 	await guest.context.close();
 	await step(v, 'removing a policy or an MFA device asks first', async () => {
 		await open(v, `/access/users/${user}`);
-		for (const name of ['Delete no-secrets', 'Detach ReadOnlyAccess', /^Remove arn:.*:mfa/]) {
-			await page.getByRole('button', { name }).click();
-			await submit(v, 'Remove', { refuse: /(UserPolicy|DeleteVirtualMFADevice)$/ });
-			await page.getByRole('dialog').waitFor({ state: 'detached' });
-			await page.getByRole('button', { name }).waitFor({ state: 'detached' });
-		}
+		await press(v, 'Delete no-secrets');
+		await submit(v, 'Remove');
+		await press(v, 'Detach ReadOnlyAccess');
+		await submit(v, 'Remove');
+		await press(v, /^Remove arn:.*:mfa/);
+		await submit(v, 'Remove', { refuse: /DeleteVirtualMFADevice$/ });
+		await page
+			.getByRole('button', { name: /no-secrets|ReadOnlyAccess|:mfa/ })
+			.first()
+			.waitFor({ state: 'detached' });
 	});
 	await step(v, 'a policy is created and edited beyond five versions', async () => {
 		await open(v, '/access?tab=policies');

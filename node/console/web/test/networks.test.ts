@@ -46,7 +46,7 @@ await flow(async (v) => {
 		await page.getByText('Not reachable: traffic from Internet to shop is blocked.').waitFor();
 		await page.getByText('To allow this traffic').waitFor();
 		await accessible(v, 'the picture of a network');
-		await shot(v, 'network');
+		await shot(v, 'network', true);
 		assert.equal(await answer(), '');
 	});
 	await step(v, 'the group is opened', async () => {
@@ -134,6 +134,7 @@ await flow(async (v) => {
 		await submit(v, 'Create security group', { wrong: { Name: 'default' }, right: { Name: 'db' } });
 		await press(v, 'Remove All 0.0.0.0/0, db, Outbound');
 		await submit(v, 'Remove rule');
+		await page.getByRole('button', { name: 'db, Outbound' }).waitFor({ state: 'detached' });
 		await shot(v, 'groups');
 		await press(v, 'Delete db');
 		await submit(v, 'Delete');

@@ -43,7 +43,7 @@ export function Simulator() {
 		);
 	});
 	return (
-		<div class="two">
+		<div class="stack">
 			<Card title={access.simulator}>
 				<p class="quiet">{access.simulateHint}</p>
 				<Form
@@ -53,9 +53,11 @@ export function Simulator() {
 					disabled={!chosen}
 					send={() => void simulate.run()}
 				>
-					<Choice label={access.who} value={chosen} set={setArn} options={who.data ?? []} />
-					<Text label={access.actions} hint={access.actionsHint} value={actions} set={setActions} required />
-					<Text label={access.resource} hint={access.resourceHint} value={resource} set={setResource} required />
+					<div class="grid">
+						<Choice label={access.who} value={chosen} set={setArn} options={who.data ?? []} />
+						<Text label={access.actions} hint={access.actionsHint} value={actions} set={setActions} required />
+						<Text label={access.resource} hint={access.resourceHint} value={resource} set={setResource} required />
+					</div>
 				</Form>
 			</Card>
 			{results && (
@@ -65,7 +67,7 @@ export function Simulator() {
 					id={(r) => `${r.EvalActionName} ${r.EvalResourceName}`}
 					empty={<p>{words.none}</p>}
 					columns={[
-						{ name: access.event, value: (r) => r.EvalActionName },
+						{ name: access.action, value: (r) => r.EvalActionName },
 						{
 							name: access.result,
 							value: (r) => r.EvalDecision,

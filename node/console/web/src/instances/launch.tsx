@@ -166,7 +166,7 @@ function Wizard({ from }: { from: Choices }) {
 						value={group}
 						set={setGroup}
 						options={[
-							['', instances.defaultGroup],
+							['', open ? sshGroup.GroupName : instances.defaultGroup],
 							...groups.map((g): [string, string] => [g.GroupId ?? '', label(g.GroupName ?? '', g.GroupId)]),
 						]}
 					/>

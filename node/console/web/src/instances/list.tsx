@@ -2,7 +2,6 @@ import { Play, Plus, Power, RotateCw, Trash2 } from 'lucide-preact';
 import { useState } from 'preact/hooks';
 import type { Ec2Instance } from '../api.gen';
 import { call } from '../lib/api';
-import { time } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { path } from '../lib/router';
 import { instances, words } from '../text';
@@ -17,16 +16,19 @@ import { Templates } from './templates';
 const columns: Column<Ec2Instance>[] = [
 	{
 		name: words.name,
-		value: nameOf,
-		show: (i) => <a href={path('instances', i.InstanceId ?? '')}>{nameOf(i) || i.InstanceId}</a>,
+		value: (i) => `${nameOf(i)} ${i.InstanceId}`,
+		show: (i) => (
+			<>
+				<a href={path('instances', i.InstanceId ?? '')}>{nameOf(i) || i.InstanceId}</a>
+				{nameOf(i) && <div class="quiet small">{i.InstanceId}</div>}
+			</>
+		),
 	},
-	{ name: instances.id, value: (i) => i.InstanceId, show: (i) => <code>{i.InstanceId}</code>, wide: true },
 	{ name: words.state, value: (i) => i.State?.Name, show: (i) => <State of={i.State?.Name} /> },
 	{ name: instances.type, value: (i) => i.InstanceType },
 	{ name: instances.zone, value: (i) => i.Placement?.AvailabilityZone, wide: true },
 	{ name: instances.address, value: (i) => i.PrivateIpAddress },
 	{ name: instances.publicAddress, value: (i) => i.PublicIpAddress },
-	{ name: instances.started, value: (i) => i.LaunchTime, show: (i) => time(i.LaunchTime), wide: true },
 ];
 
 export function Instances() {

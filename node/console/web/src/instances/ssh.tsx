@@ -80,7 +80,7 @@ export function SSH({ i, done }: { i: Ec2Instance; done: () => void }) {
 		await call('ec2/AssociateAddress', { AllocationId, InstanceId });
 	};
 	const fix = (problem: string, q: { action: string; warning: string; act: () => Promise<unknown> }) => (
-		<Notice tone="warn">
+		<Notice>
 			<p class="row">
 				{problem} <Button onClick={() => confirm({ ...q, title: q.action })}>{q.action}</Button>
 			</p>

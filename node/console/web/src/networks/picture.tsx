@@ -41,7 +41,7 @@ export function Picture({ n }: { n: Network }) {
 	};
 	const zones = [...new Set(n.subnets.map((s) => s.AvailabilityZone ?? ''))];
 	return (
-		<div class="two">
+		<div class="stack">
 			<div class="net">
 				<EndButton end={internet}>
 					<Globe size={18} aria-hidden="true" />
@@ -85,7 +85,7 @@ export function Picture({ n }: { n: Network }) {
 												<Badge tone={out ? 'good' : 'plain'}>{out ? networks.isPublic : networks.isPrivate}</Badge>
 											</p>
 											<p class="quiet small">
-												{s.CidrBlock} <code>{s.SubnetId}</code>
+												{nameOf(s) && s.CidrBlock} <code>{s.SubnetId}</code>
 											</p>
 											{inside.length === 0 && <p class="quiet small">{networks.noInstances}</p>}
 											{inside.map((i) => (
@@ -129,7 +129,7 @@ function Check({ ends, trace, set, clear }: CheckProps) {
 	const stop = trace?.steps.find((s) => s.stops);
 	const change = trace?.steps.find((s) => s.change)?.change;
 	return (
-		<Card title={networks.ask} class="aside">
+		<Card title={networks.ask}>
 			{!from || !to ? (
 				<p class="quiet">{networks.askHint}</p>
 			) : (

@@ -222,7 +222,14 @@ interface LockProps {
 function Lock({ of, mode, until, hold, done }: LockProps) {
 	const [kind, setKind] = useState(mode ?? 'GOVERNANCE');
 	const [day, setDay] = useState(until?.slice(0, 10) ?? '');
-	const retain = () => call('s3/PutObjectRetention', { ...of, Retention: { Mode: kind, RetainUntilDate: `${day}T00:00:00Z` } });
+	// S3 changes the mode of a governance retention only with a bypass. It is not sent to shorten one.
+	const tightens = mode === 'GOVERNANCE' && kind === 'COMPLIANCE' && day >= (until?.slice(0, 10) ?? '');
+	const retain = () =>
+		call('s3/PutObjectRetention', {
+			...of,
+			BypassGovernanceRetention: tightens || undefined,
+			Retention: { Mode: kind, RetainUntilDate: `${day}T00:00:00Z` },
+		});
 	const keep = useAction(async () => {
 		if (kind === 'COMPLIANCE') {
 			confirm({ title: objects.saveRetention, action: objects.saveRetention, warning: objects.complianceWarning, act: retain });

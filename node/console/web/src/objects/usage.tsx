@@ -29,7 +29,7 @@ export function Usage({ bucket }: { bucket: string }) {
 	return (
 		<>
 			{chart(objects.bytesStored, 'bytes', bytes)}
-			{chart(objects.objectsStored, 'count', number)}
+			{chart(objects.objectsStored, 'count', (n) => (Number.isInteger(n) ? number(n) : ''))}
 			<p class="quiet">{objects.usageHint}</p>
 		</>
 	);

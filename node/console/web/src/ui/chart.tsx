@@ -97,7 +97,7 @@ export default function Chart({
 					})),
 				],
 				axes: [
-					{ ...axis, label: words.localTime, size: 24, incrs: timeSteps, values: (_, ticks) => ticks.map(moment) },
+					{ ...axis, label: words.localTime, size: 26, gap: 9, incrs: timeSteps, values: (_, ticks) => ticks.map(moment) },
 					{
 						...axis,
 						label,

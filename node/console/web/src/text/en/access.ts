@@ -84,6 +84,7 @@ export const access = {
 	inUse: 'Attached entities',
 	simulateHint: 'Tests permissions with the same policy evaluation as real requests.',
 	who: 'Principal',
+	action: 'Action',
 	actions: 'Actions',
 	actionsHint: 'Comma-separated, for example s3:GetObject',
 	resource: 'Resource',
