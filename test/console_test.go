@@ -55,6 +55,8 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 		shots, err = filepath.Abs("../bin/console")
 		must(t, err)
 	}
+	backups := filepath.Join(l.dir, "backups")
+	must(t, os.Mkdir(backups, 0o700))
 	victim := c.Nodes[2]
 	ran := map[string]bool{}
 	for _, flow := range consoleFlows(t) {
@@ -66,6 +68,9 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 				"HIVE_ACCESS_KEY="+c.AccessKey, "HIVE_SECRET_KEY="+c.Secret,
 				"HIVE_CHROMIUM="+strings.TrimSpace(browser), "HIVE_SHOTS="+shots, "HIVE_IMAGE=tiny",
 				"HIVE_VICTIM="+strconv.Itoa(victim.PID()), "HIVE_VICTIM_NAME="+filepath.Base(victim.Dir))
+			if flow == "cluster" {
+				cmd.Env = append(cmd.Env, "HIVE_SPARE_NODE="+addSpare(t, c), "HIVE_BACKUPS="+backups)
+			}
 			out, err := unawareOfNetworks(cmd)
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)
@@ -85,6 +90,21 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 	if ran["instances"] || len(out.Reservations) > 0 {
 		l.terminateAll(t)
 	}
+}
+
+// addSpare joins a node for the browser to remove, and returns its name.
+func addSpare(t *testing.T, c *rig.Cluster) string {
+	t.Helper()
+	members := len(c.Nodes)
+	add(t, c, 1)
+	spare := c.Nodes[members]
+	t.Cleanup(func() {
+		if !t.Failed() { // otherwise it may still be a member, and stops with the cluster
+			must(t, c.Destroy(spare))
+			c.Nodes = c.Nodes[:members]
+		}
+	})
+	return spare.Name
 }
 
 // terminateAll ends the instances of the lab's account, and waits until nothing of them and their networks is left.

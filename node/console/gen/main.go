@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -17,7 +18,10 @@ import (
 	"hive/node"
 )
 
-const sources = "node/console/web/src"
+const (
+	sources = "node/console/web/src"
+	tests   = "node/console/web/test"
+)
 
 func main() {
 	if err := run(filepath.Join(sources, "api.gen.ts")); err != nil {
@@ -75,10 +79,10 @@ func run(to string) error {
 
 var quoted = regexp.MustCompile(`'([a-z0-9]+/[A-Z][A-Za-z0-9]+)'`)
 
-// called returns the names of operations in the pages, in order.
+// called returns the names of operations in the pages and their tests, in order.
 func called() ([]string, error) {
 	var names []string
-	err := filepath.WalkDir(sources, func(path string, d fs.DirEntry, err error) error {
+	scan := func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".ts") && !strings.HasSuffix(path, ".tsx") || strings.HasSuffix(path, ".gen.ts") {
 			return err
 		}
@@ -87,7 +91,8 @@ func called() ([]string, error) {
 			names = append(names, string(m[1]))
 		}
 		return err
-	})
+	}
+	err := errors.Join(filepath.WalkDir(sources, scan), filepath.WalkDir(tests, scan))
 	slices.Sort(names)
 	return slices.Compact(names), err
 }

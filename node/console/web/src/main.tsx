@@ -2,36 +2,12 @@ import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { ask, type Session, session } from './lib/api';
 import { follow, place } from './lib/router';
-import { Overview } from './overview/page';
 import { Shell } from './shell/shell';
 import { SignIn } from './shell/signin';
 import './shell/theme';
+import { pages } from './shell/pages';
 import { shell } from './text';
 import { Empty, Failure, LinkButton, Loading } from './ui/basic';
-import { lazy } from './ui/lazy';
-
-// The pages by the first part of their address. All but the first are loaded when they are opened.
-const pages = {
-	buckets: lazy(() => import('./objects/page')),
-	instances: lazy(() => import('./instances/page')),
-	volumes: lazy(() => import('./instances/volumes')),
-	images: lazy(() => import('./instances/images')),
-	'key-pairs': lazy(() => import('./instances/keypairs')),
-	networks: lazy(() => import('./networks/page')),
-	access: lazy(() => import('./access/page')),
-	cluster: lazy(() => import('./cluster/page')),
-};
-
-const titles: Record<string, string> = {
-	buckets: shell.objects,
-	instances: shell.instances,
-	volumes: shell.volumes,
-	images: shell.images,
-	'key-pairs': shell.keyPairs,
-	networks: shell.networks,
-	access: shell.access,
-	cluster: shell.cluster,
-};
 
 function NotFound() {
 	return (
@@ -50,8 +26,9 @@ function App() {
 		ask<Session>('GET', 'session').then((s) => session.set(s), setError);
 	}, []);
 	const first = at.parts[0] ?? '';
+	const page = pages.find((p) => p.path === (first === 'sign-in' ? '' : first));
 	useEffect(() => {
-		const name = who?.account ? (titles[first] ?? shell.overview) : shell.signInTitle;
+		const name = who?.account ? (page?.name ?? shell.notFound) : shell.signInTitle;
 		document.title = [at.parts[1], name, shell.product].filter(Boolean).join(' · ');
 	}, [first, at.parts[1], who?.account]);
 	if (!who) {
@@ -65,7 +42,7 @@ function App() {
 	if (!who.account) {
 		return <SignIn about={who} />;
 	}
-	const Found = first === '' || first === 'sign-in' ? Overview : (pages[first as keyof typeof pages] ?? NotFound);
+	const Found = page?.component ?? NotFound;
 	return (
 		<Shell who={who}>
 			<Found key={first} />

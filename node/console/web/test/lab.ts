@@ -298,7 +298,7 @@ export async function api<K extends keyof Operations>(
 }
 
 // request sends a request from the page, and returns the body of the response.
-export function request(v: Visit, method: string, path: string, body: string): Promise<string> {
+export function request(v: Visit, method: string, path: string, body?: string): Promise<string> {
 	return v.page.evaluate(
 		async ({ path, ...init }) => {
 			const response = await fetch(path, { ...init, headers: { 'Content-Type': 'application/json' } });

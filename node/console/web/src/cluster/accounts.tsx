@@ -6,6 +6,8 @@ import { noteCommand, quoted } from '../lib/commands';
 import { number, time } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { go, path } from '../lib/router';
+import { ActionButtons, destructive, harmless } from '../resource/action';
+import { useResource } from '../resource/load';
 import { access, cluster, words } from '../text';
 import { Button, Card, Copied, Facts, Failure, Loading, Notice, Page, State } from '../ui/basic';
 import { Confirm, Dialog } from '../ui/dialog';
@@ -87,16 +89,24 @@ function NewAccount({ close }: { close: () => void }) {
 }
 
 export function Account({ id }: { id: string }) {
-	const now = useLoad((signal) => operate<AccountRow>('GET', `accounts/${id}`, undefined, signal), [id]);
+	const now = useResource((signal) => operate<AccountRow>('GET', `accounts/${id}`, undefined, signal));
 	const [key, setKey] = useState<RootKey>();
 	const [ending, setEnding] = useState(false);
 	const [step, setStep] = useState('');
 	const a = now.data;
-	const act = useAction(async (what: () => Promise<unknown>) => {
-		await what();
-		now.reload();
-	});
-	const suspended = a?.state === 'suspended';
+	const suspend = async (suspended: boolean) => {
+		await operate('PATCH', `accounts/${id}`, { suspended });
+		noteCommand(`hive account ${suspended ? 'suspend' : 'resume'} ${id}`);
+	};
+	const actions = [
+		a?.state === 'suspended'
+			? harmless(cluster.resume, cluster.resumeEffect, () => suspend(false))
+			: destructive(cluster.suspend, cluster.suspendWarning, () => suspend(true)),
+		harmless(cluster.newRootKey, cluster.rootKeyEffect, async () => {
+			setKey(await operate<RootKey>('POST', `accounts/${id}/root-keys`));
+			noteCommand(`hive account new-root-key ${id}`);
+		}),
+	];
 	return (
 		<Page
 			title={
@@ -107,34 +117,14 @@ export function Account({ id }: { id: string }) {
 			trail={[[cluster.accounts, '/cluster?tab=accounts']]}
 			actions={
 				<>
-					<Button
-						busy={act.busy}
-						onClick={() =>
-							void act.run(async () => {
-								await operate('PATCH', `accounts/${id}`, { suspended: !suspended });
-								noteCommand(`hive account ${suspended ? 'resume' : 'suspend'} ${id}`);
-							})
-						}
-					>
-						{suspended ? cluster.resume : cluster.suspend}
-					</Button>
-					<Button
-						onClick={() =>
-							void act.run(async () => {
-								setKey(await operate<RootKey>('POST', `accounts/${id}/root-keys`));
-								noteCommand(`hive account new-root-key ${id}`);
-							})
-						}
-					>
-						{cluster.newRootKey}
-					</Button>
+					<ActionButtons actions={actions} />
 					<Button icon={Trash2} onClick={() => setEnding(true)}>
 						{cluster.deleteAccount}
 					</Button>
 				</>
 			}
 		>
-			<Failure of={now.error ?? act.error} />
+			<Failure of={now.error} />
 			{!a && now.loading && <Loading />}
 			{key && <ShownKey of={key} />}
 			{a && (

@@ -3,13 +3,16 @@ import type { BackupPlan, Progress } from '../api.gen';
 import { operate, steps } from '../lib/api';
 import { noteCommand, quoted } from '../lib/commands';
 import { bytes, time } from '../lib/format';
-import { useAction, useLoad } from '../lib/load';
+import { useAction } from '../lib/load';
+import { type Action, ActionButtons, form } from '../resource/action';
+import { Decimal } from '../resource/fields';
+import { useResource } from '../resource/load';
 import { cluster, words } from '../text';
 import { Button, Card, Facts, Failure, Loading, Marked, Notice } from '../ui/basic';
 import { Form, Text, Tick } from '../ui/form';
 
 export function Backups() {
-	const now = useLoad((signal) => operate<BackupPlan>('GET', 'backup', undefined, signal), [], { every: 10_000 });
+	const now = useResource((signal) => operate<BackupPlan>('GET', 'backup', undefined, signal), true);
 	const [done, setDone] = useState<string[]>([]);
 	const create = useAction(async () => {
 		setDone([]);
@@ -23,11 +26,13 @@ export function Backups() {
 	}
 	if (!p.recipient) {
 		return (
-			<Notice tone="warn">
-				<p>
-					<Marked text={cluster.noRecipient} />
-				</p>
-			</Notice>
+			<Card title={cluster.backups} actions={<ActionButtons actions={[setRecipient()]} />}>
+				<Notice tone="warn">
+					<p>
+						<Marked text={cluster.noRecipient} />
+					</p>
+				</Notice>
+			</Card>
 		);
 	}
 	return (
@@ -65,11 +70,28 @@ export function Backups() {
 	);
 }
 
+function setRecipient(): Action {
+	return form({
+		name: cluster.setRecipient,
+		initial: { key: '' },
+		fields: (bind) => (
+			<Text label={cluster.recipient} hint={cluster.recipientHint} placeholder="age1…" {...bind('key')} required />
+		),
+		submit: async (v) => {
+			const recipient = v.key.trim();
+			await operate('PUT', 'backup/recipient', { recipient });
+			noteCommand(`hive backup key --recipient ${quoted(recipient)}`);
+		},
+	});
+}
+
 function Schedule({ plan, done }: { plan: BackupPlan; done: () => void }) {
 	const [to, setTo] = useState(plan.to ?? '');
-	const [hours, setHours] = useState(String((plan.every ?? 86400) / 3600));
-	const [keep, setKeep] = useState(String(plan.keep ?? 14));
-	const [data, setData] = useState(plan.data ?? true);
+	// A saved plan omits 0 and false, so the suggestions apply only to the first one.
+	const initial = plan.to ? plan : { every: 86400, keep: 14, data: true };
+	const [hours, setHours] = useState(String((initial.every ?? 0) / 3600));
+	const [keep, setKeep] = useState(String(initial.keep ?? 0));
+	const [data, setData] = useState(initial.data ?? false);
 	const save = useAction(async () => {
 		const every = Math.round(Number(hours) * 3600);
 		await operate('PUT', 'backup', { ...(to === plan.to ? {} : { to: { directory: to } }), every, keep: Number(keep), data });
@@ -80,7 +102,7 @@ function Schedule({ plan, done }: { plan: BackupPlan; done: () => void }) {
 		<Card title={cluster.schedule}>
 			<Form action={words.save} busy={save.busy} error={save.error} send={() => void save.run()}>
 				<Text label={cluster.to} hint={<Marked text={cluster.toHint} />} value={to} set={setTo} required />
-				<Text label={cluster.every} type="number" min={0} value={hours} set={setHours} required />
+				<Decimal label={cluster.every} value={hours} set={setHours} />
 				<Text label={cluster.keep} hint={cluster.keepHint} type="number" min={0} value={keep} set={setKeep} required />
 				<Tick label={cluster.withData} value={data} set={setData} />
 			</Form>

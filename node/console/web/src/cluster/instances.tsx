@@ -5,6 +5,7 @@ import { path } from '../lib/router';
 import { cluster, instances, words } from '../text';
 import { Failure, State } from '../ui/basic';
 import { Table } from '../ui/table';
+import { nodeName } from './data';
 
 // Instances lists those of all accounts, with the nodes that run them.
 export function Instances() {
@@ -27,7 +28,7 @@ export function Instances() {
 					{
 						name: cluster.node,
 						value: (i) => i.node_id,
-						show: (i) => <a href={path('cluster', 'nodes', i.node_id)}>{i.node_id.replace(/^n-/, '')}</a>,
+						show: (i) => <a href={path('cluster', 'nodes', i.node_id)}>{nodeName(i.node_id)}</a>,
 					},
 					{ name: cluster.account, value: (i) => i.account, wide: true },
 				]}

@@ -6,11 +6,13 @@ import { noteCommand } from '../lib/commands';
 import { bytes } from '../lib/format';
 import { useAction, useLoad } from '../lib/load';
 import { path } from '../lib/router';
+import { stateColumn } from '../resource/columns';
 import { cluster } from '../text';
 import { Button, Copied, Failure, State } from '../ui/basic';
 import { Dialog } from '../ui/dialog';
 import { Form } from '../ui/form';
 import { Table } from '../ui/table';
+import { nodeName } from './data';
 
 export const roleOf = (m: Member) => (m.leader ? cluster.leader : m.suffrage === 'Voter' ? cluster.voter : '–');
 
@@ -41,9 +43,10 @@ export function Nodes() {
 					{
 						name: cluster.node,
 						value: (m) => m.node_id,
-						show: (m) => <a href={path('cluster', 'nodes', m.node_id)}>{m.node_id.replace(/^n-/, '')}</a>,
+						show: (m) => <a href={path('cluster', 'nodes', m.node_id)}>{nodeName(m.node_id)}</a>,
 					},
 					{ name: cluster.health, value: (m) => m.health, show: (m) => <State of={m.health} /> },
+					stateColumn((m: Member) => m.use ?? (m.health === 'alive' ? cluster.inService : undefined)),
 					{ name: cluster.role, value: roleOf },
 					{ name: cluster.zone, value: (m) => m.zone },
 					{ name: cluster.disk, value: (m) => room(health.get(m.node_id)?.disk), wide: true },

@@ -1,7 +1,7 @@
 import { session } from '../lib/api';
 import { place } from '../lib/router';
-import { cluster, shell } from '../text';
-import { Empty, Page } from '../ui/basic';
+import { cluster, pools, resource } from '../text';
+import { Notice, Page } from '../ui/basic';
 import { Tabs } from '../ui/tabs';
 import { Account, Accounts } from './accounts';
 import { Backups } from './backups';
@@ -9,13 +9,20 @@ import { Instances } from './instances';
 import { Keys } from './keys';
 import { Node } from './node';
 import { Nodes } from './nodes';
+import { Pools } from './pools';
 import { Settings } from './settings';
 import { Versions } from './versions';
 
 export default function Cluster() {
 	const [, kind, name] = place.use().parts;
 	if (!session.use()?.operator) {
-		return <Empty title={shell.notFound} />;
+		return (
+			<Page title={cluster.title}>
+				<Notice tone="warn" title={resource.denied}>
+					<p>{cluster.operatorsOnly}</p>
+				</Notice>
+			</Page>
+		);
 	}
 	if (kind === 'nodes' && name) {
 		return <Node key={name} id={name} />;
@@ -31,6 +38,7 @@ export default function Cluster() {
 					{ id: 'nodes', name: cluster.nodes, show: () => <Nodes /> },
 					{ id: 'accounts', name: cluster.accounts, show: () => <Accounts /> },
 					{ id: 'instances', name: cluster.instances, show: () => <Instances /> },
+					{ id: 'pools', name: pools.title, show: () => <Pools /> },
 					{ id: 'settings', name: cluster.settings, show: () => <Settings /> },
 					{ id: 'backups', name: cluster.backups, show: () => <Backups /> },
 					{ id: 'keys', name: cluster.keys, show: () => <Keys /> },

@@ -5,6 +5,7 @@ import { useAction, useLoad } from '../lib/load';
 import { cluster } from '../text';
 import { Button, Failure } from '../ui/basic';
 import { Table } from '../ui/table';
+import { nodeName } from './data';
 
 // Versions shows what each node runs, and restarts those on which another program is installed.
 export function Versions() {
@@ -24,7 +25,7 @@ export function Versions() {
 				id={(p) => p.node_id}
 				empty={<p>–</p>}
 				columns={[
-					{ name: cluster.node, value: (p) => p.node_id.replace(/^n-/, '') },
+					{ name: cluster.node, value: (p) => nodeName(p.node_id) },
 					{ name: cluster.runs, value: (p) => p.runs },
 					{
 						name: cluster.installed,
@@ -32,7 +33,7 @@ export function Versions() {
 						show: (p) =>
 							p.other ? (
 								<Button busy={restart.busy} onClick={() => void restart.run(p.node_id)}>
-									{`${p.installed}: ${cluster.restart(p.node_id.replace(/^n-/, ''))}`}
+									{`${p.installed}: ${cluster.restart(nodeName(p.node_id))}`}
 								</Button>
 							) : (
 								(p.error ?? cluster.same)

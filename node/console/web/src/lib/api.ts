@@ -106,13 +106,11 @@ export async function attempt<K extends Op>(op: K, input: In<K>, signal?: AbortS
 // The members by which a listing goes on: of the answer, and of the next request.
 const pageMembers: [string, string][] = [
 	['NextToken', 'NextToken'],
-	['Marker', 'Marker'],
 	['NextContinuationToken', 'ContinuationToken'],
-	['NextMarker', 'Marker'],
+	['PaginationToken', 'PaginationToken'],
+	['NextMarker', 'Marker'], // before Marker, which Route 53 echoes from the request
+	['Marker', 'Marker'],
 ];
-
-// mostPages bounds what a page asks for by itself.
-const mostPages = 50;
 
 type Item<List> = List extends (infer T)[] ? T : never;
 
@@ -125,7 +123,7 @@ export async function every<K extends Op, M extends keyof Out<K>>(
 ): Promise<Item<Out<K>[M]>[]> {
 	const all: Item<Out<K>[M]>[] = [];
 	let next = input;
-	for (let page = 0; page < mostPages; page++) {
+	for (;;) {
 		const out = await call(op, next, signal);
 		const items = out[member];
 		all.push(...(Array.isArray(items) ? items : []));

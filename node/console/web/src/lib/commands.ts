@@ -28,6 +28,7 @@ export function noteCall(op: string, input: unknown): void {
 // The names of services in the aws CLI, where they are not the signing names.
 const cliNames: Record<string, string> = {
 	s3: 's3api',
+	elasticloadbalancing: 'elbv2',
 	monitoring: 'cloudwatch',
 	tagging: 'resourcegroupstaggingapi',
 };
@@ -39,6 +40,7 @@ const otherwise: Record<string, (input: Record<string, unknown>) => Record<strin
 		Count: MinCount === MaxCount ? MaxCount : `${MinCount}:${MaxCount}`,
 		UserData: UserData && utf8(String(UserData)), // the CLI encodes it
 	}),
+	'ssm/PutParameter': (input) => (input.Type === 'SecureString' ? { ...input, Value: '…' } : input),
 	'iam/CreateVirtualMFADevice': (input) => ({ ...input, Outfile: 'qr.png', BootstrapMethod: 'QRCodePNG' }),
 };
 
@@ -79,6 +81,7 @@ export function awsCommand(op: string, input: unknown): string {
 // kebab spells a name as the aws CLI does: DescribeDBInstances is describe-db-instances.
 export function kebab(name: string): string {
 	return name
+		.replace(/ARNs$/, 'Arns')
 		.replace(/([A-Z]+)([A-Z][a-z])/g, '$1-$2')
 		.replace(/([a-z\d])([A-Z])/g, '$1-$2')
 		.toLowerCase();

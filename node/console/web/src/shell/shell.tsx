@@ -1,63 +1,33 @@
-import {
-	Archive,
-	Boxes,
-	Disc3,
-	HardDrive,
-	Hexagon,
-	KeyRound,
-	LogOut,
-	type LucideIcon,
-	Menu as MenuIcon,
-	Moon,
-	Network,
-	Server,
-	Sun,
-	Terminal,
-	Users,
-} from 'lucide-preact';
+import { LogOut, Menu as MenuIcon, Moon, Sun, Terminal } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { ask, type Session, session } from '../lib/api';
 import { commands } from '../lib/commands';
 import { ago } from '../lib/format';
 import { place } from '../lib/router';
+import { ActionDialog } from '../resource/action';
+import { SearchButton, SearchDialog } from '../search/search';
 import { shell } from '../text';
 import { Copied } from '../ui/basic';
 import { Dialog } from '../ui/dialog';
+import { pageGroups } from './pages';
 import { Comb } from './signin';
 import { switchTheme, theme } from './theme';
-
-interface Entry {
-	to: string;
-	name: string;
-	icon: LucideIcon;
-	operator?: boolean;
-}
-
-const entries: Entry[] = [
-	{ to: '/', name: shell.overview, icon: Hexagon },
-	{ to: '/buckets', name: shell.objects, icon: Archive },
-	{ to: '/instances', name: shell.instances, icon: Server },
-	{ to: '/volumes', name: shell.volumes, icon: HardDrive },
-	{ to: '/images', name: shell.images, icon: Disc3 },
-	{ to: '/key-pairs', name: shell.keyPairs, icon: KeyRound },
-	{ to: '/networks', name: shell.networks, icon: Network },
-	{ to: '/access', name: shell.access, icon: Users },
-	{ to: '/cluster', name: shell.cluster, icon: Boxes, operator: true },
-];
 
 // Shell is around every page: where one can go, and who has signed in.
 export function Shell({ who, children }: { who: Session; children: ComponentChildren }) {
 	const at = place.use();
 	const [open, setOpen] = useState(false);
 	const [shown, setShown] = useState(false);
+	const [searching, setSearching] = useState(false);
 	const colours = theme.use();
 	const done = commands.use();
 	useEffect(() => setOpen(false), [at.path]);
 	const signOut = async () => {
 		session.set(await ask<Session>('DELETE', 'session'));
+		commands.set([]); // the next user must not see them
 	};
-	const first = `/${at.parts[0] ?? ''}`;
+	const first = at.parts[0] ?? '';
 	return (
 		<div class={`shell${open ? ' open' : ''}`}>
 			<a class="skip" href="#content">
@@ -78,6 +48,7 @@ export function Shell({ who, children }: { who: Session; children: ComponentChil
 					<span>{shell.product}</span>
 				</a>
 				<span class="region">{who.region}</span>
+				<SearchButton open={() => setSearching(true)} />
 				<div class="top-end">
 					<button type="button" class="button quiet" onClick={() => setShown(true)}>
 						<Terminal size={16} aria-hidden="true" />
@@ -102,14 +73,19 @@ export function Shell({ who, children }: { who: Session; children: ComponentChil
 				</div>
 			</header>
 			<nav class="side" aria-label={shell.pages}>
-				{entries
-					.filter((e) => !e.operator || who.operator)
-					.map((e) => (
-						<a key={e.to} href={e.to} aria-current={first === e.to ? 'page' : undefined}>
-							<e.icon size={18} aria-hidden="true" />
-							{e.name}
-						</a>
-					))}
+				{pageGroups.map((group) => (
+					<div key={group.name} class="side-group">
+						{group.name && <p>{group.name}</p>}
+						{group.pages
+							.filter((p) => !p.operator || who.operator)
+							.map((p) => (
+								<a key={p.path} href={`/${p.path}`} aria-current={first === p.path ? 'page' : undefined}>
+									<p.icon size={17} aria-hidden="true" />
+									{p.name}
+								</a>
+							))}
+					</div>
+				))}
 				<p class="small">
 					Hive {who.version} ·{' '}
 					<a href="/licenses.txt" target="_blank" rel="noreferrer">
@@ -119,6 +95,8 @@ export function Shell({ who, children }: { who: Session; children: ComponentChil
 			</nav>
 			<main id="content" tabIndex={-1}>
 				{children}
+				<ActionDialog />
+				{searching && <SearchDialog close={() => setSearching(false)} />}
 			</main>
 			{shown && (
 				<Dialog title={shell.commands} close={() => setShown(false)} wide>

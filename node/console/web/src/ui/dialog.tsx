@@ -53,6 +53,7 @@ export function FormDialog({
 	act,
 	close,
 	error,
+	wide,
 	children,
 	...rest
 }: {
@@ -61,6 +62,7 @@ export function FormDialog({
 	act: () => Promise<unknown>;
 	close: () => void;
 	error?: unknown;
+	wide?: boolean;
 	danger?: boolean;
 	disabled?: boolean;
 	children: ComponentChildren;
@@ -71,7 +73,7 @@ export function FormDialog({
 	});
 	const cancel = () => !doing.busy && close();
 	return (
-		<Dialog title={title ?? action} close={cancel}>
+		<Dialog title={title ?? action} close={cancel} wide={wide}>
 			<Form
 				{...rest}
 				action={action}

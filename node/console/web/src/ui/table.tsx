@@ -17,7 +17,8 @@ import {
 import { ArrowDown, ArrowUp, Search } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import { words } from '../text';
+import { place, query } from '../lib/router';
+import { search, words } from '../text';
 import { Button, Loading } from './basic';
 
 const features = tableFeatures({
@@ -62,7 +63,11 @@ const few = 8; // rows that need no search
 // Table lists things. It sorts, searches and pages by itself.
 export function Table<T extends object>(props: TableProps<T>) {
 	const { rows, columns, id, choose, label } = props;
-	const data = useMemo(() => rows ?? [], [rows]);
+	const linked = place.use().query.get('row'); // a result of the global search
+	const data = useMemo(() => {
+		const row = linked === null ? undefined : rows?.find((r) => id(r) === linked);
+		return row ? [row] : (rows ?? []);
+	}, [rows, linked]);
 	const defs = useMemo(
 		() =>
 			columns.map(
@@ -90,6 +95,12 @@ export function Table<T extends object>(props: TableProps<T>) {
 			sorting: props.sort ? [{ id: props.sort, desc: props.descending ?? false }] : [],
 		},
 	});
+	useEffect(() => {
+		if (linked !== null) {
+			table.setGlobalFilter('');
+			table.setPageIndex(0);
+		}
+	}, [linked]);
 	const { rowSelection, globalFilter } = table.state;
 	useEffect(() => {
 		choose?.(data.filter((row) => rowSelection[id(row)]));
@@ -183,6 +194,11 @@ export function Table<T extends object>(props: TableProps<T>) {
 				</section>
 			)}
 			{rows.length > 0 && found === 0 && <p class="quiet">{words.nothingFound}</p>}
+			{data.length < rows.length && (
+				<div>
+					<Button onClick={() => query({ row: undefined })}>{search.showAll(rows.length)}</Button>
+				</div>
+			)}
 			{table.getPageCount() > 1 && (
 				<nav class="pages" aria-label={words.pagesOf(label)}>
 					<Button kind="quiet" disabled={!table.getCanPreviousPage()} onClick={() => table.previousPage()}>

@@ -1,8 +1,10 @@
 export { access } from './access';
-export { cluster } from './cluster';
+export { cluster, maintenance, pools } from './cluster';
 export { words } from './common';
 export { instances } from './instances';
 export { networks } from './networks';
 export { objects } from './objects';
 export { overview } from './overview';
+export { credentials, resource, search } from './resource';
+export { autoscaling, cloudwatch, dlm, elb, kms, rbin, route53, ssm } from './services';
 export { shell } from './shell';

@@ -1,0 +1,207 @@
+import { Fragment } from 'preact';
+import type {
+	ElasticloadbalancingListener as Listener,
+	ElasticloadbalancingLoadBalancer as LoadBalancer,
+} from '../api.gen';
+import { call, every } from '../lib/api';
+import { tag, time } from '../lib/format';
+import { type Action, destructive, form } from '../resource/action';
+import { linkColumn, stacked } from '../resource/columns';
+import { Inline, Integer, SelectMany, SelectOne } from '../resource/fields';
+import { type Kind, openDetail, pagesOf } from '../resource/kind';
+import { Section } from '../resource/list';
+import { found, ifAllowed } from '../resource/load';
+import { resource, elb as t, words } from '../text';
+import { Choice, Text, Tick } from '../ui/form';
+import { attributeList, elbTags, nameInARN, protocols, targetGroupOptions } from './elb';
+import { securityGroupOptions, subnetOptions, vpcOptions } from './options';
+
+const protection = 'deletion_protection.enabled';
+const crossZone = 'load_balancing.cross_zone.enabled';
+
+const list = (signal: AbortSignal, Names?: string[]) =>
+	every('elasticloadbalancing/DescribeLoadBalancers', { Names }, 'LoadBalancers', signal);
+
+async function get(name: string, signal: AbortSignal) {
+	const balancer = found((await list(signal, [name]))[0], name);
+	const LoadBalancerArn = balancer.LoadBalancerArn ?? '';
+	// Only the network interfaces have the addresses that were assigned automatically.
+	const Filters = [{ Name: 'description', Values: [`ELB ${LoadBalancerArn.split(':loadbalancer/')[1]}`] }];
+	const [{ Attributes }, interfaces] = await Promise.all([
+		call('elasticloadbalancing/DescribeLoadBalancerAttributes', { LoadBalancerArn }, signal),
+		ifAllowed(every('ec2/DescribeNetworkInterfaces', { Filters }, 'NetworkInterfaces', signal)),
+	]);
+	const attributes = {
+		protection: tag(Attributes, protection) === 'true',
+		crossZone: tag(Attributes, crossZone) === 'true',
+	};
+	return { ...balancer, LoadBalancerArn, attributes, interfaces };
+}
+
+type Detail = Awaited<ReturnType<typeof get>>;
+
+export const loadBalancers: Kind<LoadBalancer, Detail> = {
+	path: 'load-balancers',
+	text: t.balancers,
+	list,
+	get,
+	id: (b) => b.LoadBalancerName ?? '',
+	arn: (b) => b.LoadBalancerArn,
+	state: (b) => b.State?.Code,
+	columns: [
+		{ name: t.scheme, value: (b) => b.Scheme },
+		{ name: t.dnsName, value: (b) => b.DNSName, wide: true },
+		{ ...linkColumn(resource.vpc, 'networks', (b: LoadBalancer) => [b.VpcId]), wide: true },
+	],
+	facts: (b) => [
+		[t.publicAddresses, stacked(b.interfaces?.flatMap((i) => i.Association?.PublicIp ?? []))],
+		[t.privateAddresses, stacked(b.interfaces?.map((i) => i.PrivateIpAddress))],
+		[resource.zones, stacked(b.AvailabilityZones?.map((z) => z.ZoneName))],
+		[t.securityGroups, stacked(b.SecurityGroups)],
+		[t.crossZone, resource.onOff(b.attributes.crossZone)],
+		[t.protection, resource.onOff(b.attributes.protection)],
+		[words.created, time(b.CreatedTime)],
+	],
+	sections: (b) => <Listeners balancer={b} />,
+	tags: (b) => elbTags(b.LoadBalancerArn),
+	create,
+	actions: (b) => [editAttributes(b), Boolean(b.SecurityGroups?.length) && editSecurityGroups(b)],
+	remove: {
+		name: t.deleteBalancer,
+		warning: t.deleteBalancerWarning,
+		submit: ({ LoadBalancerArn }) => call('elasticloadbalancing/DeleteLoadBalancer', { LoadBalancerArn }),
+	},
+};
+
+export default pagesOf(loadBalancers);
+
+function create(): Action {
+	const none: string[] = [];
+	return form({
+		name: t.createBalancer,
+		initial: { Name: '', Scheme: 'internet-facing', vpc: '', Subnets: none, groups: none },
+		fields: (bind, { vpc }) => (
+			<>
+				<Text label={words.name} hint={t.nameHint} {...bind('Name')} required />
+				<Choice label={t.scheme} options={Object.entries(t.schemes)} {...bind('Scheme')} />
+				<SelectOne
+					label={resource.vpc}
+					options={vpcOptions}
+					value={vpc}
+					set={(id) => {
+						bind('vpc').set(id);
+						bind('Subnets').set(none);
+						bind('groups').set(none);
+					}}
+				/>
+				{vpc && (
+					<Fragment key={vpc}>
+						<SelectMany
+							label={resource.subnets}
+							hint={t.subnetsHint}
+							options={subnetOptions(vpc)}
+							{...bind('Subnets')}
+						/>
+						<SelectMany
+							label={t.securityGroups}
+							hint={t.securityGroupsHint}
+							options={securityGroupOptions(vpc)}
+							{...bind('groups')}
+						/>
+					</Fragment>
+				)}
+			</>
+		),
+		submit: async ({ Name, Scheme, Subnets, groups }) => {
+			const SecurityGroups = groups.length ? groups : undefined;
+			await call('elasticloadbalancing/CreateLoadBalancer', { Name, Type: 'network', Scheme, Subnets, SecurityGroups });
+			openDetail(loadBalancers, Name);
+		},
+	});
+}
+
+function editAttributes({ LoadBalancerArn, attributes }: Detail): Action {
+	return form({
+		name: t.editAttributes,
+		edits: true,
+		initial: attributes,
+		fields: (bind) => (
+			<>
+				<Tick label={t.crossZone} hint={t.crossZoneHint} {...bind('crossZone')} />
+				<Tick label={t.protection} {...bind('protection')} />
+			</>
+		),
+		submit: (v) =>
+			call('elasticloadbalancing/ModifyLoadBalancerAttributes', {
+				LoadBalancerArn,
+				Attributes: attributeList({ [protection]: v.protection, [crossZone]: v.crossZone }),
+			}),
+	});
+}
+
+function editSecurityGroups({ LoadBalancerArn, VpcId, SecurityGroups = [] }: Detail): Action {
+	return form({
+		name: t.editSecurityGroups,
+		edits: true,
+		initial: { LoadBalancerArn, SecurityGroups },
+		fields: (bind) => (
+			<SelectMany label={t.securityGroups} options={securityGroupOptions(VpcId)} {...bind('SecurityGroups')} />
+		),
+		submit: (input) => call('elasticloadbalancing/SetSecurityGroups', input),
+	});
+}
+
+function targetGroupOf(listener?: Listener): string {
+	const action = listener?.DefaultActions?.[0];
+	return action?.TargetGroupArn ?? action?.ForwardConfig?.TargetGroups?.[0]?.TargetGroupArn ?? '';
+}
+
+function Listeners({ balancer }: { balancer: Detail }) {
+	const { LoadBalancerArn } = balancer;
+	return (
+		<Section<Listener>
+			title={t.listeners}
+			rows={(signal) => every('elasticloadbalancing/DescribeListeners', { LoadBalancerArn }, 'Listeners', signal)}
+			id={(l) => l.ListenerArn ?? ''}
+			empty={t.noListeners}
+			columns={[
+				{ name: t.protocolPort, value: (l) => `${l.Protocol}:${l.Port}` },
+				linkColumn(t.groups.noun, 'target-groups', (l) => [nameInARN(targetGroupOf(l))]),
+			]}
+			actions={[listenerForm(balancer)]}
+			rowActions={(l) => [
+				listenerForm(balancer, l),
+				destructive(t.deleteListener, t.deleteListenerWarning(l.Port), () =>
+					call('elasticloadbalancing/DeleteListener', { ListenerArn: l.ListenerArn ?? '' }),
+				),
+			]}
+		/>
+	);
+}
+
+function listenerForm({ LoadBalancerArn, VpcId }: Detail, old?: Listener): Action {
+	return form({
+		name: old ? t.editListener : t.addListener,
+		edits: Boolean(old),
+		initial: { protocol: old?.Protocol ?? 'TCP', port: String(old?.Port ?? 80), group: targetGroupOf(old) },
+		fields: (bind) => (
+			<>
+				<Inline>
+					<Choice label={t.protocol} options={protocols} {...bind('protocol')} />
+					<Integer label={t.port} {...bind('port')} />
+				</Inline>
+				<SelectOne label={t.groups.noun} options={targetGroupOptions({ vpc: VpcId })} {...bind('group')} />
+			</>
+		),
+		submit: (v) => {
+			const listener = {
+				Protocol: v.protocol,
+				Port: Number(v.port),
+				DefaultActions: [{ Type: 'forward', TargetGroupArn: v.group }],
+			};
+			return old
+				? call('elasticloadbalancing/ModifyListener', { ListenerArn: old.ListenerArn ?? '', ...listener })
+				: call('elasticloadbalancing/CreateListener', { LoadBalancerArn, ...listener });
+		},
+	});
+}

@@ -1,0 +1,97 @@
+// Submits every form of the cluster pages, except those of maintenance, for which scaling.test.ts has an instance.
+// HIVE_SPARE_NODE names a fourth node, which is removed. HIVE_BACKUPS is an empty directory.
+import { strict as assert } from 'node:assert';
+import type { Account, Key, Problem, Status } from '../src/api.gen';
+import { env, flow, open, patience, press, step, submit } from './lab';
+import { act, confirmDelete, gone, jump, operator, review, shows, until } from './resources';
+
+const recipient = 'age17c7yd8ztmg4apxqdy6hdyrgghzhjmpn6lljtd2m4mu0wzhjhh3qsjj07h7';
+
+await flow(async (v) => {
+	const { page } = v;
+	await step(v, 'nodes', async () => {
+		await open(v, '/cluster');
+		await press(v, 'Add node');
+		await submit(v, 'Create join command');
+		await shows(v, / join .*--token /);
+		await press(v, 'Close');
+		await review(v, 'nodes');
+		const spare = env('HIVE_SPARE_NODE');
+		await jump(v, spare, spare);
+		await act(v, 'Drain node');
+		await shows(v, 'The node is drained and can be removed.', 3 * patience);
+		await confirmDelete(v, 'Remove node', spare);
+		assert.equal((await operator<Status>(v, 'status')).members.length, 3);
+	});
+	await step(v, 'address pools', async () => {
+		const Range = '198.18.77.32-198.18.77.40';
+		await open(v, '/cluster?tab=pools');
+		await act(v, 'Add address pool', {
+			wrong: { Range: '198.18.77', Zone: `${env('AWS_DEFAULT_REGION')}a`, 'Elastic IPs only': true },
+			error: 'expected a range',
+			right: { Range },
+		});
+		await shows(v, '0 of 9');
+		await review(v, 'address-pools');
+		await act(v, `Remove pool: ${Range}`);
+		await gone(v, Range);
+	});
+	await step(v, 'accounts', async () => {
+		await open(v, '/cluster?tab=accounts');
+		await press(v, 'Create account');
+		await submit(v, 'Create account', { wrong: { Name: 'x'.repeat(300) }, right: { Name: 'research' } });
+		await shows(v, /^Root access key/);
+		await press(v, 'Close');
+		await page.getByRole('link', { name: 'research' }).click();
+		await page.locator('td button').first().click();
+		await submit(v, 'Save changes', { right: { Limit: '77' } });
+		await page.getByRole('button', { name: /^77 / }).waitFor();
+		await act(v, 'Suspend account');
+		await act(v, 'Resume account');
+		await act(v, 'Create root access key');
+		await shows(v, /^Root access key/);
+		await review(v, 'account');
+		await confirmDelete(v, 'Delete account', 'research');
+		assert(!(await operator<Account[]>(v, 'accounts')).some((a) => a.name === 'research'));
+	});
+	await step(v, 'settings', async () => {
+		await open(v, '/cluster?tab=settings&row=traces.percent');
+		await act(v, 'traces.percent', { wrong: { Value: 'many' }, right: { Value: '2.5' } });
+		await shows(v, '2.5');
+		await open(v, '/cluster?tab=settings&row=s3.acls');
+		await press(v, 's3.acls');
+		await page.getByLabel('Value', { exact: true }).fill('true');
+		await press(v, 'Save changes');
+		await shows(v, /no longer block public access/);
+		await submit(v, 'Save changes');
+		await shows(v, 'true');
+		await act(v, 's3.acls', { right: { Value: '' } });
+		await gone(v, 'true');
+	});
+	await step(v, 'backups', async () => {
+		const directory = 'Backup directory (shared by all nodes)';
+		await open(v, '/cluster?tab=backups');
+		await act(v, 'Use existing key', {
+			wrong: { 'Public encryption key': 'age1' },
+			right: { 'Public encryption key': recipient },
+		});
+		await submit(v, 'Save changes', {
+			wrong: { [directory]: 'backups', 'Include object and volume data': false },
+			right: { [directory]: env('HIVE_BACKUPS') },
+		});
+		await shows(v, 'Last backup', 3 * patience);
+		await page.reload();
+		assert.equal(await page.getByLabel('Include object and volume data').isChecked(), false);
+		await review(v, 'backups');
+	});
+	await step(v, 'key rotation', async () => {
+		const key = async () => (await operator<Key[]>(v, 'keys')).find((k) => k.kind === 'settings');
+		const before = await key();
+		await open(v, '/cluster?tab=keys');
+		await act(v, 'Rotate settings');
+		await until(v, 'the key is rotated', () => key().then((k) => !k?.rotation && k?.fingerprint !== before?.fingerprint));
+	});
+	await step(v, 'the cluster is healthy', () =>
+		until(v, 'no problem remains', async () => !(await operator<Problem[] | null>(v, 'problems'))?.length),
+	);
+});
