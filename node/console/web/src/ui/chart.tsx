@@ -22,10 +22,10 @@ function moment(seconds: number): string {
 
 const least = 300; // seconds that are shown at least
 
-// within returns the times that a chart shows: the last ones, and no longer than there are values.
-function within(times: number[], span: number): [number, number] {
+// within returns the time range of a chart, which ends at its last value.
+function within(times: number[]): [number, number] {
 	const last = times.at(-1) ?? Date.now() / 1000;
-	return [Math.max(last - span, Math.min(times[0] ?? last, last - least)), last];
+	return [Math.min(times[0] ?? last, last - least), last];
 }
 
 const font = '11px system-ui';
@@ -53,7 +53,6 @@ export default function Chart({
 	unit,
 	height = 180,
 	most,
-	span,
 }: {
 	label: string;
 	times: number[];
@@ -61,7 +60,6 @@ export default function Chart({
 	unit: (n: number) => string;
 	height?: number;
 	most?: number; // the top of the scale, if it is fixed
-	span?: number; // seconds that it shows at most, up to the last value
 }) {
 	const place = useRef<HTMLDivElement>(null);
 	const latest = useRef({ times, series });
@@ -109,7 +107,7 @@ export default function Chart({
 				],
 				padding: [10, 20, 0, 2],
 				scales: {
-					x: { range: () => within(latest.current.times, span ?? Number.POSITIVE_INFINITY) },
+					x: { range: () => within(latest.current.times) },
 					y: { range: (_, __, max) => [0, most ?? Math.max(max * 1.1, 1)] },
 				},
 				legend: { show: false },
@@ -126,7 +124,7 @@ export default function Chart({
 			resize.disconnect();
 			plot.destroy();
 		};
-	}, [names, height, span, theme.use()]);
+	}, [names, height, theme.use()]);
 	const redraw = useRef<(() => void) | undefined>(undefined);
 	useEffect(() => redraw.current?.(), [times, series]);
 
