@@ -5,6 +5,7 @@ package test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -48,6 +49,45 @@ func TestTerraformRetentionRules(t *testing.T) {
 	c := form(t, 3)
 	_, k := tenant(t, c.Nodes[0], "terraform")
 	terraformed(t, append(k.env(), "AWS_ENDPOINT_URL="+c.Nodes[1].Endpoint()), "recyclebin.tf", "days=14", "days=7")
+}
+
+// TestTerraformBucketWithDevEnv uses only what `hive dev env` prints, on hosts with and without *.localhost.
+func TestTerraformBucketWithDevEnv(t *testing.T) {
+	installed, err := filepath.Abs(terraformDir)
+	must(t, err)
+	dir := shortDir(t)
+	env := []string{
+		"HIVE=" + program(t), "HIVE_DEV_DIR=" + dir + "/dev", "HOME=" + dir, "TF=" + installed,
+		"CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true", "no_proxy=*",
+	}
+	out, err := command(t, env, "unshare", "--net", "--mount", "bash", "-euxo", "pipefail", "-c", `
+		ip link set lo up
+		cp testdata/terraform/bucket.tf ~; cd ~
+		echo '127.0.0.1 localhost' >hosts; mount --bind hosts /etc/hosts
+		echo 'nameserver 127.0.0.1' >resolv.conf; mount --bind resolv.conf /etc/resolv.conf
+		trap 'jobs -p | xargs -r kill; "$HIVE" dev stop --delete' EXIT
+		sudo() { "$@"; }
+		cycle() {
+			eval "$("$HIVE" dev env 2>advice)"
+			test "$AWS_ENDPOINT_URL" = "$1"
+			if grep /etc/hosts advice; then exit 1; fi
+			"$TF/bin/terraform" apply -no-color -auto-approve
+			"$TF/bin/terraform" plan -no-color -detailed-exitcode
+			"$TF/bin/terraform" destroy -no-color -auto-approve
+		}
+		"$HIVE" dev start --nodes 1
+		"$TF/bin/terraform" init -no-color -plugin-dir="$TF/plugins"
+		eval "$("$HIVE" dev env 2>&1 | grep /etc/hosts)"
+		cycle http://127.0.1.1:9999
+
+		/usr/sbin/dnsmasq --keep-in-foreground --conf-file=/dev/null --pid-file --no-resolv \
+			--address=/localhost/127.0.0.1 --local=/localhost/ &
+		until getent hosts s3.localhost; do sleep 0.1; done
+		cycle http://s3.localhost:9999`)
+	must(t, err)
+	if strings.Count(out, "Resources: 1 added") != 2 {
+		t.Errorf("the bucket was not created twice:\n%s", out)
+	}
 }
 
 // terraformed applies a configuration with each of the variables, and destroys it. After each change Terraform must find nothing left to do.

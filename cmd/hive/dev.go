@@ -200,7 +200,7 @@ func devEnvCommand() *cli.Command {
 		Name: "env", Usage: "print environment variables for AWS clients",
 		Description: `If this host resolves subdomains of localhost, as systemd-resolved does, the endpoint is a host
 name, because recent Terraform and SDK versions call S3 Control at ACCOUNT.HOST. Otherwise it is
-the node's IP address.
+the node's IP address, and the command prints the line that Terraform needs in /etc/hosts.
 
 Examples:
   eval "$(hive dev env)"
@@ -233,6 +233,9 @@ func runDevEnv(c *cli.Context, o devOptions) error {
 	}
 	out := outputOf(c)
 	warnClients(c.Context, out, env.endpoint)
+	if !strings.Contains(env.endpoint, devHost) {
+		n.adviseHosts(c.Context, out)
+	}
 	return out.answer(env.vars(), func(w io.Writer) { fmt.Fprint(w, env.exports("")) })
 }
 

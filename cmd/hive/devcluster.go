@@ -186,9 +186,7 @@ func (n devNode) namedEndpoint(ctx context.Context, otherwise string) (string, e
 	if err := d.Do(ctx, "GET", "/v1/status", nil, &s); err != nil || s.AlsoAt == "" {
 		return otherwise, nil // the address works once the node answers again
 	}
-	// Terraform queries DNS itself, like this resolver, and does not use the C library.
-	addrs, err := (&net.Resolver{PreferGo: true}).LookupHost(ctx, "000000000000."+devHost)
-	if err != nil || !slices.Contains(addrs, devAlso) {
+	if !resolvesTo(ctx, "000000000000."+devHost, devAlso) {
 		return otherwise, nil
 	}
 	return "http://" + net.JoinHostPort(devHost, cluster.APIPort), nil

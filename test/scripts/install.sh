@@ -119,6 +119,7 @@ case $target in
     ;;
   clients)
     need 'command -v s3fs' s3fs
+    need 'command -v dnsmasq' dnsmasq-base
     need 'command -v duplicity' duplicity
     test/scripts/conda.sh terraform terraform 'terraform-provider-aws>=6.46'
     ;;
