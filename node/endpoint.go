@@ -205,10 +205,11 @@ func (n *Node) endpointStatus() admin.Endpoint {
 
 func (d *daemon) addEndpointHealth(h *admin.NodeHealth) {
 	h.HoldsAddress = d.floating.Holds()
-	if err := d.floating.Trouble(); err != nil {
+	t := d.tuning.Load()
+	if err := d.floating.Trouble(); err != nil && t.EndpointAddress.IsValid() {
 		h.Troubles = append(h.Troubles, admin.Trouble{Kind: admin.TroubleFloating, Cause: err.Error()})
 	}
-	if err := d.nameServer.Trouble(); err != nil {
+	if err := d.nameServer.Trouble(); err != nil && t.EndpointName != "" {
 		h.Troubles = append(h.Troubles, admin.Trouble{Kind: admin.TroubleNameServer, Cause: err.Error()})
 	}
 }

@@ -335,7 +335,8 @@ func TestInitChecksTheEndpointFirst(t *testing.T) {
 	}
 	out, err := initialize("--cluster-name cloud.example.com --floating-address " + s.floating) // without --bind
 	must(t, err)
-	if !regexp.MustCompile(`hive login https://cloud.example.com:9999 --ca-fingerprint sha256:\w{64}\n$`).MatchString(out) {
+	login := regexp.MustCompile(`hive login https://cloud.example.com:9999 --ca-fingerprint sha256:\w{64}\n$`)
+	if !login.MatchString(out) {
 		t.Errorf("init does not end with the login command:\n%s", out)
 	}
 	_, err = s.try("curl -fsS --cacert node/ca.pem https://$FLOATING:9443/-/session")

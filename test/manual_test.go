@@ -200,6 +200,16 @@ func (r *reader) backup() {
 	r.run("hive backup schedule --every 1h --keep 24 --data --to /mnt/backups --take-over", place...)
 }
 
+// endpoint names the cluster. Its loopback network cannot have a floating address: see TestOneEndpoint for that.
+func (r *reader) endpoint() {
+	r.t.Helper()
+	r.run("hive cluster settings endpoint.name=cloud.example.com endpoint.address=192.0.2.10", "192.0.2.10", "")
+	r.run("hive cluster settings endpoint.domain.example.org=123456789012",
+		"123456789012", "$(hive account list | grep -Eom1 '^[0-9]{12}')")
+	_, err := r.sh("hive cluster settings endpoint.name= endpoint.domain.example.org=")
+	must(r.t, err)
+}
+
 // disks gives node1 and node2 other disks, as the page about them says.
 func (r *reader) disks() {
 	r.t.Helper()
@@ -397,6 +407,7 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	r.run("hive placement resume")
 	r.settled()
 	r.disks()
+	r.endpoint()
 	r.run("hive cluster settings volumes.replace-after=1h")
 	r.instances()
 

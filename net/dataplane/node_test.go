@@ -77,6 +77,7 @@ type node struct {
 	stop func()
 	// reachable are the private ranges that the operator has opened.
 	reachable atomic.Pointer[[]netip.Prefix]
+	floating  atomic.Pointer[netip.Addr]
 }
 
 func randomTag(t testing.TB) string {
@@ -101,12 +102,14 @@ func startWith(t testing.TB, w *nettest.World, id fsm.NodeID, ns netns.NsHandle,
 	must(t, err)
 	var d *Dataplane
 	n := &node{tag: tag, from: ns}
+	n.floating.Store(new(netip.Addr))
 	n.reachable.Store(new([]netip.Prefix))
 	must(t, inside(ns, func() error {
 		cfg := Config{
 			Node: id, Tag: tag, Control: w, Metadata: metadata, API: whereFrom{}, Every: every(),
 			Underlay: underlay, Patience: 100 * time.Millisecond,
 			Resolvers: dns.Resolvers(func() []netip.AddrPort { return nil }),
+			Floating:  func() netip.Addr { return *n.floating.Load() },
 			Reachable: func() []netip.Prefix { return *n.reachable.Load() },
 			Log:       slog.New(slog.NewTextHandler(testWriter{t}, nil)), OpenVSwitch: openVSwitch(t, ns),
 		}

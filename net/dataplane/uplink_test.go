@@ -115,6 +115,13 @@ func TestGuestsReachTheInternetAndNothingElseOutside(t *testing.T) {
 		}
 		return nil
 	})
+	n.floating.Store(new(netip.MustParseAddr("203.0.113.2")))
+	eventually(t, func() error {
+		if got, err := y.once("tcp4", "203.0.113.2"); err == nil {
+			return fmt.Errorf("a guest reaches another host at the floating address: %q", got)
+		}
+		return nil
+	})
 }
 
 func TestAnOpenConnectionOutsideOutlivesTheDaemon(t *testing.T) {

@@ -56,13 +56,16 @@ type Holder struct {
 	Listen func(netip.Addr) (serve func(context.Context) error, err error)
 	Log    *slog.Logger
 
-	held    atomic.Bool
+	granted atomic.Pointer[time.Time] // when the current lease was requested; nil without one
 	trouble atomic.Pointer[error]
 	next    time.Duration // until the next pass
 }
 
 // Holds reports whether this node has the address.
-func (h *Holder) Holds() bool { return h.held.Load() }
+func (h *Holder) Holds() bool {
+	granted := h.granted.Load()
+	return granted != nil && lifetime(*granted) > 0
+}
 
 // Trouble returns why this node cannot hold the address although it is eligible, or nil.
 func (h *Holder) Trouble() error {
@@ -129,18 +132,18 @@ func (h *Holder) hold(ctx context.Context, ip netip.Addr, address Address, asked
 	h.Log.Info("floating address acquired", "address", ip)
 	defer h.Log.Info("floating address released", "address", ip)
 	h.trouble.Store(nil)
-	h.held.Store(true)
-	defer h.held.Store(false)
+	h.granted.Store(&asked)
+	defer h.granted.Store(nil)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	return supervise.All(ctx, serve, func(ctx context.Context) error {
 		defer stop()
-		return h.renew(ctx, ip, address, asked)
+		return h.renew(ctx, ip, address)
 	})
 }
 
-func (h *Holder) renew(ctx context.Context, ip netip.Addr, address Address, granted time.Time) error {
-	for round := 0; lifetime(granted) > 0; round++ {
+func (h *Holder) renew(ctx context.Context, ip netip.Addr, address Address) error {
+	for round := 0; h.Holds(); round++ {
 		if round < firstAnnouncements || round%announceEvery == 0 {
 			if err := address.Announce(); err != nil {
 				return err
@@ -152,7 +155,7 @@ func (h *Holder) renew(ctx context.Context, ip netip.Addr, address Address, gran
 			return nil
 		}
 		c, err := h.Candidacy()
-		if err != nil || !c.Eligible || c.Address != ip || lifetime(granted) <= 0 {
+		if err != nil || !c.Eligible || c.Address != ip || !h.Holds() {
 			return err
 		}
 		if _, err := h.Locate(ip, c.Routed); err != nil { // the clients' link can fail while the voters' link works
@@ -162,8 +165,8 @@ func (h *Holder) renew(ctx context.Context, ip netip.Addr, address Address, gran
 		if ok, _ := h.Lease.acquire(ctx, c.Voters, true); !ok || lifetime(asked) < time.Second {
 			continue
 		}
-		granted = asked
-		if err := address.Hold(lifetime(granted)); err != nil {
+		h.granted.Store(&asked)
+		if err := address.Hold(lifetime(asked)); err != nil {
 			return err
 		}
 	}
