@@ -46,3 +46,23 @@ func TestWhatAQuotaDoesNotAllowIsRefusedInEC2sWords(t *testing.T) {
 		t.Errorf("another account's quota: %v", err)
 	}
 }
+
+func TestSnapshotStorageHasAQuota(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	r.Must(&fsm.SetQuota{Account: ec2test.AliceID, Name: fsm.QuotaSnapshotGiB, Limit: 3})
+	volume, err := r.Client.CreateVolume(ctx,
+		&sdk.CreateVolumeInput{AvailabilityZone: str("us-test-1a"), Size: aws.Int32(2)})
+	ec2test.WantCode(t, err, "")
+	create := &sdk.CreateSnapshotInput{VolumeId: volume.VolumeId}
+	first, err := r.Client.CreateSnapshot(ctx, create)
+	ec2test.WantCode(t, err, "")
+	_, err = r.Client.CreateSnapshot(ctx, create)
+	ec2test.WantCode(t, err, "SnapshotLimitExceeded")
+	_, err = r.Client.CopySnapshot(ctx,
+		&sdk.CopySnapshotInput{SourceSnapshotId: first.SnapshotId, SourceRegion: str("us-test-1")})
+	ec2test.WantCode(t, err, "SnapshotLimitExceeded")
+	_, err = r.Client.DeleteSnapshot(ctx, &sdk.DeleteSnapshotInput{SnapshotId: first.SnapshotId})
+	ec2test.WantCode(t, err, "")
+	_, err = r.Client.CreateSnapshot(ctx, create)
+	ec2test.WantCode(t, err, "")
+}

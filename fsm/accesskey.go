@@ -60,6 +60,11 @@ func AccessKeysOf(v *View, account AccountID, user EntityID) []AccessKey {
 	return out
 }
 
+// AccessKeysIn returns the keys of an account's root user and users.
+func AccessKeysIn(v *View, account AccountID) []AccessKey {
+	return records(accessKeys.Scan(v, accessKeyKey(Key(string(account), ""))))
+}
+
 func putAccessKey(w *Writer, key AccessKey) {
 	accessKeys.Put(w, keyOfAccessKey(key.Account, key.User, key.ID), key)
 	accessKeyOwners.Put(w, key.ID, accessKeyOwner{Account: key.Account, User: key.User})

@@ -138,6 +138,7 @@ func (c *SetObjectACL) Record(w *Writer) {
 	id := NewObjectID(c.Bucket, c.Key)
 	o, _ := changeVersion(w, id, c.Version, func(o *Object) { // Check has seen it
 		o.Grants = c.Grants
+		o.edited()
 		o.spread(DueACL, c.Spreading)
 	})
 	queueReplicas(w, id, &o)

@@ -129,6 +129,8 @@ func (c *RemoveBucket) Check(v *View) error {
 }
 
 func (c *RemoveBucket) Record(w *Writer) {
+	b, _ := Buckets.Get(&w.View, c.Name)
+	quotas.Delete(w, Key(string(b.Owner), BucketQuota(c.Name)))
 	Buckets.Delete(w, c.Name)
 	BucketPolicies.Delete(w, c.Name)
 	BucketAccesses.Delete(w, c.Name)

@@ -117,6 +117,12 @@ func (c *Decision) Check(v *View) error {
 	}
 	var uses []use // in order, so that every node returns the same refusal
 	more := map[use]int64{}
+	add := func(u use, n int64) {
+		if more[u] == 0 {
+			uses = append(uses, u)
+		}
+		more[u] += n
+	}
 	for _, x := range c.Write {
 		t := decided[x.Table]
 		if x.Record == nil || v.stored(x.Table, x.Key) != nil {
@@ -127,10 +133,14 @@ func (c *Decision) Check(v *View) error {
 			return Refuse(ErrNotFound, "account", string(u.account))
 		}
 		if u.account != "" && u.quota != "" {
-			if more[u] == 0 {
-				uses = append(uses, u)
+			add(u, 1)
+		}
+		if x.Table == Snapshots.Name {
+			var s Snapshot
+			if err := decoder.Unmarshal(x.Record, &s); err != nil {
+				return RefuseID(ErrInvalid, x.Key)
 			}
-			more[u]++
+			add(use{u.account, QuotaSnapshotGiB}, s.Size)
 		}
 	}
 	for _, u := range uses {

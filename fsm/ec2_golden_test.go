@@ -59,7 +59,9 @@ var added = map[string][]string{
 	"Member":         {"Drained", "Instances"},
 
 	"ObjectHead":       {"Version", "Null", "Marker", "Class", "Owner", "Restored"},
-	"Object":           {"Lock", "Crypt", "Grants", "Replication"},
+	"Object":           {"Lock", "Crypt", "Grants", "Replication", "Imported"},
+	"PutObject":        {"Limits"},
+	"PutPart":          {"Limits"},
 	"Upload":           {"Class", "Lock", "Crypt", "Owner", "Grants"},
 	"Part":             {"Salt", "Sent"},
 	"DeleteObjects":    {"Version", "Null", "Replication", "Modified"},

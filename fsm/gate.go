@@ -101,6 +101,7 @@ func (c *RemoveGate) Check(v *View) error {
 // Record raises the floor to the removed gate's Seq.
 func (c *RemoveGate) Record(w *Writer) {
 	Gates.Delete(w, c.Name)
+	meters.Delete(w, c.Name)
 	Resyncs.Delete(w, c.Name)
 	if floor, _ := gateFloors.Get(&w.View, gateFloorKey); c.Seq > floor.Seq {
 		gateFloors.Put(w, gateFloorKey, gateFloor{Seq: c.Seq})

@@ -35,7 +35,7 @@ var kinds = kindTable(slices.Concat(
 	objectKeyKinds,
 	lifecycleKinds,
 	replaceKinds,
-	renameKinds,
+	renameKinds, meterKinds, importKinds,
 	replicationKinds,
 	uploadKinds,
 	vpcKinds,

@@ -55,9 +55,9 @@ type BucketLock struct {
 	Years int      `cbor:"4,keyasint,omitempty"`
 }
 
-// retained returns the object with the bucket's default retention, unless it has one of its own.
+// retained returns the object with the bucket's default retention, unless it has one of its own or is imported.
 func (b BucketLock) retained(v *View, o Object) Object {
-	if b.Mode != NoRetention && o.Lock.Mode == NoRetention {
+	if b.Mode != NoRetention && o.Lock.Mode == NoRetention && o.Imported == nil {
 		from := time.UnixMilli(max(o.Modified, v.time)).UTC()
 		o.Lock.Retention = Retention{b.Mode, from.AddDate(b.Years, 0, b.Days).UnixMilli()}
 	}
@@ -123,6 +123,7 @@ func (c *SetObjectLock) Record(w *Writer) {
 		} else {
 			o.Lock.Retention = c.Retention
 		}
+		o.edited()
 		o.spread(DueLock, c.Spreading)
 	})
 	queueReplicas(w, id, &o)

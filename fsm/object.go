@@ -82,10 +82,13 @@ type Object struct {
 	Grants ACL        `cbor:"15,keyasint,omitempty"`
 
 	Replication *Replication `cbor:"16,keyasint,omitempty"` // nil unless rules of the bucket are about it, or it is a replica
+	Imported    *Imported    `cbor:"18,keyasint,omitempty"`
 }
 
 // Objects are the objects, of all buckets, whose keys belong to this index group. Versions has the older versions.
-var Objects = Table[ObjectID, Object]{Name: "object"}
+var Objects = Table[ObjectID, Object]{
+	Name: "object", Watch: meterObjects[ObjectID](atObjects), Watched: Metered[ObjectID],
+}
 
 // ObjectHeads reads the records of Objects without the fields that a listing does not need.
 var ObjectHeads = Table[ObjectID, ObjectLine]{Name: Objects.Name}
@@ -129,13 +132,15 @@ func (p *Precondition) of(head *ObjectHead, exists bool, id ObjectID) error {
 
 // PutObject records an object whose bytes are stored. The bytes of the object that it replaces become garbage. It is
 // refused with ErrConflict when the bucket has no open gate with this Born or when its Version or Lock does not fit, with
-// ErrDenied when its bytes have become garbage or were renamed already, and with the errors of Precondition.
+// ErrDenied when its bytes have become garbage or were renamed already, and with the errors of Precondition, ByteLimits
+// and FitsImport.
 type PutObject struct {
-	Bucket BucketName `cbor:"1,keyasint"`
-	Born   uint64     `cbor:"2,keyasint"`
-	Key    string     `cbor:"3,keyasint"`
-	Object Object     `cbor:"4,keyasint"`
-	Owed   []Owed     `cbor:"5,keyasint,omitempty"`
+	Bucket BucketName  `cbor:"1,keyasint"`
+	Born   uint64      `cbor:"2,keyasint"`
+	Key    string      `cbor:"3,keyasint"`
+	Object Object      `cbor:"4,keyasint"`
+	Owed   []Owed      `cbor:"5,keyasint,omitempty"`
+	Limits *ByteLimits `cbor:"6,keyasint,omitempty"`
 	Precondition
 }
 
@@ -157,7 +162,10 @@ func (c *PutObject) Check(v *View) error {
 	if c.Object.Version != "" && recorded(v, id, c.Object.Version) {
 		return nil
 	}
-	return c.Precondition.Check(v, id)
+	if err := c.Precondition.Check(v, id); err != nil || c.Limits == nil {
+		return err
+	}
+	return c.Limits.Check(v, c.Bucket, c.Object.Size-ReplacedBytes(v, id))
 }
 
 func (c *PutObject) Record(w *Writer) {
@@ -170,11 +178,15 @@ func (c *PutObject) Record(w *Writer) {
 		addVersion(w, id, gate.Lock.retained(&w.View, c.Object))
 	} else {
 		if old, ok := Objects.Get(&w.View, id); ok && !sameBlob(old.Blob, c.Object.Blob) {
-			dropBytes(w, old, c.Object.Modified)
+			dropBytes(w, old, c.Object.written())
 		}
 		Objects.Put(w, id, c.Object)
 	}
 	queueReplicas(w, id, &c.Object)
+	if c.Object.Marker { // an imported one
+		tellDeleted(w, id, &c.Object, "Delete Marker Created")
+		return
+	}
 	tellCreated(w, id, &c.Object)
 	if c.Object.Blob != nil {
 		RecordOwed(w, *c.Object.Blob, c.Owed)
@@ -268,6 +280,7 @@ func (c *SetObjectTags) Record(w *Writer) {
 	id := NewObjectID(c.Bucket, c.Key)
 	o, _ := changeVersion(w, id, c.Version, func(o *Object) { // Check has seen it
 		o.Tags = c.Tags
+		o.edited()
 		o.spread(DueTags, c.Spreading)
 	})
 	queueReplicas(w, id, &o)

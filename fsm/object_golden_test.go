@@ -73,6 +73,12 @@ var objectGolden = []Command{
 		Bucket: "bucket", Born: 5, Now: 1_700_000_000_124, Marker: NewVersionID(1, [12]byte{2}), Null: true, Class: "STANDARD_IA",
 		Versions: []SeenVersion{{Key: "a/b", Version: NewVersionID(2, [12]byte{3}), Rev: 7}},
 	},
+	&MeterBucket{Bucket: "bucket", Remove: true},
+	&ReviseImported{
+		Bucket: "bucket", Born: 5, Key: "k", Version: "v", Imported: Imported{"v", "e", 1, true}, Now: 2, Delete: true,
+		Headers: ObjectHeaders{"t", "c", "d", "e", "l", 3, "r", map[string]string{"a": "b"}, map[string]string{"c": "d"}},
+		Lock:    ObjectLock{Retention{Governance, 4}, HoldOn},
+	},
 	&RenameObject{Bucket: "bucket", Born: 5, From: "a/b", FromRev: 7, To: "c", ToRev: new(uint64(6)), Token: "t", Asked: []byte{1}, Now: 1_700_000_000_124},
 	&ReplaceBlobs{Bucket: "bucket", Key: "a/b", Version: "null", Now: 1_700_000_000_124, Blobs: []BlobReplacement{{
 		Part: 2, Old: BlobID{1}, New: BlobRef{ID: BlobID{2}, Partition: 1030, K: 6, M: 2, Size: 1 << 20},

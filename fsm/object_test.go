@@ -9,7 +9,7 @@ func TestAListingReadsTheHeadOfAnObjectWithEveryField(t *testing.T) {
 	full := goldenObject
 	full.Version, full.Null, full.Marker = NewVersionID(1, [12]byte{2}), true, true
 	full.Class, full.Lock = "STANDARD_IA", ObjectLock{Hold: HoldOn}
-	full.Crypt = &Crypt{Kind: SSES3}
+	full.Crypt, full.Imported = &Crypt{Kind: SSES3}, &Imported{}
 	full.Owner, full.Grants, full.Replication, full.Restored = "123456789012", EmptyACL(), &Replication{}, 1
 	raw, err := encoder.Marshal(full)
 	if err != nil {

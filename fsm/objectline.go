@@ -14,6 +14,7 @@ type unread struct {
 	F14 skipped `cbor:"14,keyasint"`
 	F15 skipped `cbor:"15,keyasint"`
 	F16 skipped `cbor:"16,keyasint"`
+	F18 skipped `cbor:"18,keyasint"`
 	F20 skipped `cbor:"20,keyasint"`
 	F21 skipped `cbor:"21,keyasint"`
 	F22 skipped `cbor:"22,keyasint"`

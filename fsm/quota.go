@@ -46,6 +46,7 @@ var defaultQuotas = append([]Quota{
 	{Name: QuotaSecurityGroups, Limit: 2_500}, {Name: QuotaInterfaces, Limit: 20_000}, {Name: QuotaAddresses, Limit: 100},
 	{Name: QuotaUsers, Limit: MaxUsersPerAccount}, {Name: QuotaIAMGroups, Limit: 300}, {Name: QuotaRoles, Limit: 1_000},
 	{Name: QuotaInstanceProfiles, Limit: 1_000}, {Name: QuotaPolicies, Limit: 1_500},
+	{Name: QuotaSnapshotGiB, Limit: NoLimit}, {Name: QuotaS3Bytes, Limit: NoLimit},
 }, declaredQuotas()...)
 
 // declaredQuotas returns the quotas whose default is part of a kind of resource.
@@ -74,6 +75,9 @@ var (
 
 // UsedOf returns how much of a quota an account uses.
 func UsedOf(v *View, account AccountID, name string) int64 {
+	if name == QuotaSnapshotGiB {
+		return snapshotGiB(v, account)
+	}
 	u, _ := usages.Get(v, Key(string(account), name))
 	return u.Count
 }
@@ -109,7 +113,7 @@ func defaultQuota(name string) (Quota, bool) {
 
 // checkQuota refuses more when the account would then exceed its quota (ErrLimit, "quota/NAME: LIMIT").
 func checkQuota(v *View, account AccountID, name string, more int64) error {
-	if limit := QuotaOf(v, account, name); more > 0 && UsedOf(v, account, name)+more > limit {
+	if limit := QuotaOf(v, account, name); more > 0 && limit != NoLimit && UsedOf(v, account, name)+more > limit {
 		return OverLimit(name, limit)
 	}
 	return nil
@@ -158,8 +162,15 @@ func (c *SetQuota) Check(v *View) error {
 	if !accounts.Has(v, c.Account) {
 		return Refuse(ErrNotFound, "account", string(c.Account))
 	}
-	if _, ok := defaultQuota(c.Name); !ok || c.Limit < -1 {
+	_, known := defaultQuota(c.Name)
+	if IsStorageQuota(c.Name) {
+		known = LevelReached(v, 3) // older members refuse it
+	}
+	if !known || c.Limit < -1 {
 		return Refuse(ErrInvalid, "quota", c.Name)
+	}
+	if bucket, ok := bucketOfQuota(c.Name); ok {
+		return ownsBucket(v, c.Account, bucket)
 	}
 	return nil
 }

@@ -87,6 +87,7 @@ func (c *RenameObject) Record(w *Writer) {
 	if old, ok := Objects.Get(&w.View, to); ok {
 		dropBytes(w, old, c.Now)
 	}
+	o.Imported = nil // the source does not have this key
 	Objects.Delete(w, from)
 	Objects.Put(w, to, o)
 	pastRenames.Put(w, renameKey(w.index), pastRename{At: c.Now, Token: c.tokenKey(), Blob: o.Blob})

@@ -43,6 +43,8 @@ type Table[K ~string, V any] struct {
 	// now is nil for a removed one. Watch counts quotas and records notices. It must not write to the table itself. It
 	// may be nil.
 	Watch func(w *Writer, key K, old, now *V)
+	// Watched limits Watch to some keys, which saves decoding the old records of the others. It may be nil.
+	Watched func(v *View, key K) bool
 	// Indexes find records by a value in them. make generate lists the tables that declare any.
 	Indexes []TableIndex[V]
 
@@ -117,7 +119,7 @@ func (t *Table[K, V]) Put(w *Writer, key K, val V) {
 	}
 	k := []byte(key)
 	bucket, have := w.prepare(t.Name, k)
-	old := t.before(have, key)
+	old := t.before(w, have, key)
 	w.header.remove(have)
 	raw = sealValue(t.Name, k, raw)
 	if err := edit(func() error { return bucket.Put(k, raw) }); err != nil {
@@ -136,7 +138,7 @@ func (t *Table[K, V]) Delete(w *Writer, key K) {
 		return
 	}
 	have := w.lookup(bucket, t.Name, []byte(key))
-	old := t.before(have, key)
+	old := t.before(w, have, key)
 	w.header.remove(have)
 	if err := edit(func() error { return bucket.Delete([]byte(key)) }); err != nil {
 		panic(corruptState{fmt.Errorf("delete %s/%q: %w", t.Name, key, err)})
@@ -151,8 +153,8 @@ func (t *Table[K, V]) Delete(w *Writer, key K) {
 }
 
 // before decodes the record that a change replaces. It returns nil if there is none, or if nothing depends on it.
-func (t *Table[K, V]) before(raw []byte, key K) *V {
-	if raw == nil || t.Watch == nil && len(t.Indexes) == 0 && t.Owner == nil && t.ID == nil {
+func (t *Table[K, V]) before(w *Writer, raw []byte, key K) *V {
+	if raw == nil || !t.watches(w, key) && len(t.Indexes) == 0 && t.Owner == nil && t.ID == nil {
 		return nil
 	}
 	old := new(V)
@@ -160,11 +162,15 @@ func (t *Table[K, V]) before(raw []byte, key K) *V {
 	return old
 }
 
+func (t *Table[K, V]) watches(w *Writer, key K) bool {
+	return t.Watch != nil && (t.Watched == nil || t.Watched(&w.View, key))
+}
+
 // changed updates indexes, quotas and events. old is nil for a new record, and now is nil for a removed one.
 func (t *Table[K, V]) changed(w *Writer, key K, old, now *V) {
 	t.reindex(w, key, old, now)
 	t.follow(w, key, old, now)
-	if t.Watch != nil {
+	if t.watches(w, key) {
 		t.Watch(w, key, old, now)
 	}
 }

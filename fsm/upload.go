@@ -106,12 +106,13 @@ func (c *CreateUpload) Record(w *Writer) {
 // PutPart records a part whose bytes are stored. The bytes of the part that it replaces become garbage. It is refused
 // with ErrNotFound when there is no such upload, and with ErrDenied when its bytes have become garbage already.
 type PutPart struct {
-	Bucket BucketName `cbor:"1,keyasint"`
-	Key    string     `cbor:"2,keyasint"`
-	ID     UploadID   `cbor:"3,keyasint"`
-	Number uint16     `cbor:"4,keyasint"`
-	Part   Part       `cbor:"5,keyasint"`
-	Owed   []Owed     `cbor:"6,keyasint,omitempty"`
+	Bucket BucketName  `cbor:"1,keyasint"`
+	Key    string      `cbor:"2,keyasint"`
+	ID     UploadID    `cbor:"3,keyasint"`
+	Number uint16      `cbor:"4,keyasint"`
+	Part   Part        `cbor:"5,keyasint"`
+	Owed   []Owed      `cbor:"6,keyasint,omitempty"`
+	Limits *ByteLimits `cbor:"7,keyasint,omitempty"`
 }
 
 // Check need not look at the gate: a bucket with an upload cannot be deleted.
@@ -119,15 +120,21 @@ func (c *PutPart) Check(v *View) error {
 	if err := uploadExists(v, c.Bucket, c.Key, c.ID); err != nil {
 		return err
 	}
-	return notGivenUp(v, c.Part.Blob)
+	if err := notGivenUp(v, c.Part.Blob); err != nil || c.Limits == nil {
+		return err
+	}
+	old, _ := Parts.Get(v, NewPartKey(c.ID, c.Number))
+	return c.Limits.Check(v, c.Bucket, c.Part.Size-old.Size)
 }
 
 func (c *PutPart) Record(w *Writer) {
 	k := NewPartKey(c.ID, c.Number)
-	if old, ok := Parts.Get(&w.View, k); ok && !sameBlob(old.Blob, c.Part.Blob) {
+	old, ok := Parts.Get(&w.View, k)
+	if ok && !sameBlob(old.Blob, c.Part.Blob) {
 		dropPart(w, old, c.Part.Modified)
 	}
 	Parts.Put(w, k, c.Part)
+	w.meter(atUploads, string(NewUploadKey(c.Bucket, c.Key, c.ID)), c.Part.Size-old.Size)
 	if c.Part.Blob != nil {
 		RecordOwed(w, *c.Part.Blob, c.Owed)
 	}
@@ -180,7 +187,7 @@ func (c *CompleteUpload) Record(w *Writer) {
 			part.Sent = Checksum{}
 			manifest.Parts = append(manifest.Parts, part)
 		} else {
-			dropPart(w, part, c.Object.Modified)
+			dropPart(w, part, c.Object.written())
 		}
 	}
 	id := NewObjectID(c.Bucket, c.Key)
@@ -190,7 +197,7 @@ func (c *CompleteUpload) Record(w *Writer) {
 		addVersion(w, id, gate.Lock.retained(&w.View, c.Object))
 	} else {
 		if old, ok := Objects.Get(&w.View, id); ok {
-			dropBytes(w, old, c.Object.Modified)
+			dropBytes(w, old, c.Object.written())
 		}
 		Objects.Put(w, id, c.Object)
 	}
@@ -228,9 +235,12 @@ func endUpload(w *Writer, key UploadKey, id UploadID) (numbers []uint16, parts [
 	for k, part := range Parts.Scan(&w.View, PartKey(id)) {
 		numbers, parts = append(numbers, k.Number()), append(parts, part)
 	}
-	for _, n := range numbers {
+	var size int64
+	for i, n := range numbers {
 		Parts.Delete(w, NewPartKey(id, n))
+		size += parts[i].Size
 	}
+	w.meter(atUploads, string(key), -size)
 	Uploads.Delete(w, key)
 	return numbers, parts
 }

@@ -76,7 +76,9 @@ func (k VersionKey) Split() (ObjectID, VersionID) {
 
 // Versions has the delete markers, and the objects that newer versions have replaced. If the newest version of a key is
 // an object, it is in Objects, so that buckets with and without versions are read and listed in the same way.
-var Versions = Table[VersionKey, Object]{Name: "object-version"}
+var Versions = Table[VersionKey, Object]{
+	Name: "object-version", Watch: meterObjects[VersionKey](atVersions), Watched: Metered[VersionKey],
+}
 
 // VersionHeads reads the records of Versions without the fields that a listing does not need.
 var VersionHeads = Table[VersionKey, ObjectLine]{Name: Versions.Name}
@@ -151,6 +153,9 @@ func NewestVersion(v *View, id ObjectID) VersionID {
 // the key has got a newer version. A version that was recorded already is accepted, because its command may have been
 // proposed twice. A replica may be older than the versions that the key has.
 func fitsVersions(v *View, g Gate, id ObjectID, o *Object) error {
+	if o.Imported != nil {
+		return FitsImport(v, g, id, o)
+	}
 	version := o.Version
 	if (g.Versioning == Unversioned) != (version == "") || o.Null != (g.Versioning == VersioningSuspended) {
 		return RefuseID(ErrConflict, id)
@@ -171,16 +176,19 @@ func recorded(v *View, id ObjectID, version VersionID) bool {
 }
 
 // addVersion records a version as the newest one of its key. The object that it replaces remains as an older version.
-// If the new version is the null version, it removes the previous null version. A replica takes its place among the versions
-// that are there already.
+// If the new version is the null version, it removes the previous null version. A replica or an imported version
+// takes its place among the versions that are there already.
 func addVersion(w *Writer, id ObjectID, o Object) {
 	if recorded(&w.View, id, o.Version) {
 		return
 	}
 	if o.Null {
-		dropNullVersion(w, id, o.Modified)
+		dropNullVersion(w, id, o.written())
 	}
-	if o.Replication.IsReplica() {
+	if o.Imported != nil {
+		promoteVersion(w, id) // the dropped version may have been the current one
+	}
+	if o.Replication.IsReplica() || o.Imported != nil {
 		if newest := NewestVersion(&w.View, id); newest != "" && newest < o.Version { // ids sort from the newest to the oldest
 			keepVersion(w, id, o)
 			return

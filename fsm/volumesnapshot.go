@@ -79,12 +79,16 @@ func (c *CreateSnapshot) Check(v *View) error {
 		if c.Builder.Builder != s.ID || c.Builder.ID != s.Volume || c.Builder.Owner == "" || c.Builder.Attachment != nil {
 			return RefuseID(ErrInvalid, s.ID)
 		}
+		if err := checkQuota(v, s.Account, QuotaSnapshotGiB, c.Builder.Size); err != nil {
+			return err
+		}
 		return checkNewVolume(v, *c.Builder)
 	}
-	if x, ok := Volumes.Get(v, s.Volume); !ok || x.Account != s.Account || x.Builder != "" {
+	x, ok := Volumes.Get(v, s.Volume)
+	if !ok || x.Account != s.Account || x.Builder != "" {
 		return RefuseID(ErrNotFound, s.Volume)
 	}
-	return nil
+	return checkQuota(v, s.Account, QuotaSnapshotGiB, x.Size)
 }
 
 // SaveRecoded puts an encrypted copy of a completed snapshot into a decision, with the hidden volume that encrypts the content.

@@ -134,6 +134,8 @@ func (s *Service) checkLocation(constraint string) error {
 	switch {
 	case s.cfg.Region == oldRegion && asked == "", s.cfg.Region != oldRegion && asked == s.cfg.Region:
 		return nil
+	case (asked == "" || asked == oldRegion) && s.cfg.AcceptUSEast1 != nil && s.cfg.AcceptUSEast1():
+		return nil
 	case asked == "":
 		return illegalLocation.with()
 	case s.cfg.Region == oldRegion && (asked == oldRegion || !regionForm.MatchString(asked)):

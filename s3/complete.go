@@ -36,6 +36,10 @@ func (s *Service) CompleteMultipartUpload(ctx context.Context, c *principal.Call
 	if err != nil {
 		return nil, err
 	}
+	return s.complete(ctx, q)
+}
+
+func (s *Service) complete(ctx context.Context, q *completion) (*sdk.CompleteMultipartUploadOutput, error) {
 	for range maxTries {
 		cmd, err := s.planCompletion(ctx, q)
 		if err != nil {

@@ -150,6 +150,9 @@ func (s *Service) CopyObject(ctx context.Context, c *principal.Caller, in *sdk.C
 	if err != nil {
 		return nil, err
 	}
+	if err := s.admitObject(ctx, sc, t, a.span.length); err != nil {
+		return nil, err
+	}
 	blob, err := s.copyBytes(ctx, from, a, t, upload{sum: sum, crypt: crypt})
 	if err != nil {
 		return nil, err

@@ -109,9 +109,13 @@ var (
 	tokenMismatch       = fault{400, "IdempotencyParameterMismatch", "Parameters on this idempotent request are inconsistent with parameters used in previous request(s)."}
 	tooManyBuckets      = fault{400, "TooManyBuckets", "You have attempted to create more buckets than allowed"}
 	tooManyPoints       = fault{400, "TooManyAccessPoints", "You have attempted to create more access points than are allowed for an account. For more information, see Amazon Simple Storage Service endpoints and quotas in the AWS General Reference."}
+	bucketQuotaExceeded = fault{403, "QuotaExceeded", "The bucket's storage quota would be exceeded. " + freeSpace}
+	ownerQuotaExceeded  = fault{403, "QuotaExceeded", "The account's storage quota would be exceeded. " + freeSpace}
 	serviceUnavailable  = fault{503, "ServiceUnavailable", "Reduce your request rate."}
 	slowDown            = fault{503, "SlowDown", "Reduce your request rate."}
 )
+
+const freeSpace = "Delete objects, versions or incomplete uploads, or ask your operator for a higher quota."
 
 // blobFaults maps the errors of the blob store to AWS's.
 var blobFaults = []struct {

@@ -21,6 +21,8 @@ type scope struct {
 	bucket   fsm.BucketName
 	expected *string // x-amz-expected-bucket-owner
 	bypass   bool    // x-amz-bypass-governance-retention
+
+	imported *ImportObject // the version that an Import writes
 }
 
 // ownerFor returns the account whose bucket a caller may use under this name: its own, or the one whose bucket policy

@@ -225,6 +225,13 @@ func (s *Service) storePart(ctx context.Context, p part, body upload) (storedPar
 	if err != nil {
 		return storedPart{}, err
 	}
+	err = s.admitBytes(ctx, p.scope, p.target, func(v *fsm.View) int64 {
+		old, _ := fsm.Parts.Get(v, fsm.NewPartKey(p.id, p.number))
+		return body.size - old.Size
+	})
+	if err != nil {
+		return storedPart{}, err
+	}
 	asked := algorithmOf(u.Sum.Alg)
 	body.sum, body.always = cmp.Or(asked, defaultSum), asked == nil
 	if body.crypt, err = s.encryptPart(ctx, objectScope{p.scope, p.target.key}, u, p.customer); err != nil {
@@ -243,12 +250,17 @@ func (s *Service) storePart(ctx context.Context, p part, body upload) (storedPar
 	if blob.sent.Alg != out.Sum.Alg {
 		out.Sent = blob.sent
 	}
-	err = p.group.Propose(ctx, &fsm.PutPart{Bucket: p.target.bucket, Key: p.key, ID: p.id, Number: p.number, Part: out, Owed: blob.owed})
+	put := &fsm.PutPart{Bucket: p.target.bucket, Key: p.key, ID: p.id, Number: p.number, Part: out, Owed: blob.owed}
+	if put.Limits, err = s.byteLimits(ctx, p.scope, p.target); err != nil {
+		s.discard(ctx, p.target, blob)
+		return storedPart{}, err
+	}
+	err = p.group.Propose(ctx, put)
 	if err != nil && refused(err) {
 		if errors.Is(err, fsm.ErrNotFound) {
 			err = noUpload(p.id)
 		}
-		err = s.giveUp(ctx, p.target, blob, err, func(v *fsm.View) *fsm.BlobRef {
+		err = s.giveUp(ctx, p.target, blob, quotaError(err, p.target), func(v *fsm.View) *fsm.BlobRef {
 			now, _ := fsm.Parts.Get(v, fsm.NewPartKey(p.id, p.number))
 			return now.Blob
 		})

@@ -43,6 +43,9 @@ func (s *Service) PutObject(ctx context.Context, c *principal.Caller, in *sdk.Pu
 	if body.crypt, err = s.encrypt(ctx, objectScope{sc, t.key}, crypt); err != nil {
 		return nil, err
 	}
+	if err := s.admitObject(ctx, sc, t, body.size); err != nil {
+		return nil, err
+	}
 	body.sum = defaultSum
 	blob, err := s.store(ctx, t, body)
 	if err != nil {
@@ -108,14 +111,17 @@ func (s *Service) commit(ctx context.Context, sc scope, t target, blob stored, p
 		if put.Precondition, err = s.ownOnly(ctx, sc, t, put.Precondition); err != nil {
 			return err
 		}
+		if put.Limits, err = s.byteLimits(ctx, sc, t); err != nil {
+			return err
+		}
 		if err = s.give(sc, t.group, gate, t.id, &put.Object); err != nil {
 			return err
 		}
 		err = t.group.Propose(ctx, put)
 		unknown = err != nil && !refused(err)
-		return err
+		return quotaError(err, t)
 	})
-	if err == nil && put.Object.Replication.IsReplica() { // the version may have been there already
+	if err == nil && (put.Object.Replication.IsReplica() || sc.imported != nil) { // it may have been there already
 		return s.giveUp(ctx, t, blob, nil, blobOf(t, put))
 	}
 	if err == nil || unknown { // if the outcome is unknown, the collection of unreferenced blobs decides later

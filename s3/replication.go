@@ -101,6 +101,9 @@ func replicationsIn(v *fsm.View) (map[fsm.BucketName][]ReplicationRule, error) {
 // give completes a new version or delete marker before it is recorded: its version id, and which copies it gets. A replica has
 // the id and the time of its original.
 func (s *Service) give(sc scope, g Group, gate fsm.Gate, id fsm.ObjectID, o *fsm.Object) (err error) {
+	if sc.imported != nil {
+		return s.giveImported(sc.imported, g, gate, id, o)
+	}
 	bucket, key := id.Split()
 	if r := sc.caller.Replica; r != nil {
 		if err := checkReplica(r, gate); err != nil {

@@ -59,6 +59,8 @@ type Config struct {
 	// PublicBuckets reports whether new buckets get access control lists and no public access block, as in AWS before April
 	// 2023. nil means that they do not.
 	PublicBuckets func() bool
+	// AcceptUSEast1 reports whether CreateBucket accepts us-east-1 as a name of the region. It may be nil.
+	AcceptUSEast1 func() bool
 	// MayList reports whether a caller may list the objects of a bucket.
 	MayList func(ctx context.Context, c *principal.Caller, bucket, key string) (bool, error)
 	Keys    Keys
@@ -77,8 +79,9 @@ type Service struct {
 
 	transitions atomic.Uint64 // how often lifecycle rules have changed storage classes through this node
 
-	watched   fsm.Source // the control group's state, if it tells its changes; else nil
-	rulesKept fsm.Kept[map[fsm.BucketName][]ReplicationRule]
+	watched    fsm.Source // the control group's state, if it tells its changes; else nil
+	rulesKept  fsm.Kept[map[fsm.BucketName][]ReplicationRule]
+	quotasKept fsm.Kept[fsm.ByteQuotas]
 }
 
 func New(cfg Config) *Service {
@@ -115,13 +118,15 @@ func (s *Service) target(bucket, key *string) (target, error) {
 }
 
 // group returns the index group of an object. It depends on the FNV-1a hash (64 bit) of the id and must never change.
-func (s *Service) group(id fsm.ObjectID) Group {
+func (s *Service) group(id fsm.ObjectID) Group { return s.cfg.Index[s.groupNumber(id)] }
+
+func (s *Service) groupNumber(id fsm.ObjectID) int {
 	if len(s.cfg.Index) == 1 {
-		return s.cfg.Index[0]
+		return 0
 	}
 	h := fnv.New64a()
 	h.Write([]byte(id))
-	return s.cfg.Index[h.Sum64()%uint64(len(s.cfg.Index))]
+	return int(h.Sum64() % uint64(len(s.cfg.Index)))
 }
 
 // blobKey returns the key by which the blob store places the object's bytes.

@@ -21,6 +21,7 @@ var quotaFaults = map[string]quotaFault{
 	fsm.QuotaVolumes:          {"VolumeLimitExceeded", "You have exceeded your maximum number of volumes, LIMIT."},
 	fsm.QuotaVolumeGiB:        {"VolumeLimitExceeded", "You have exceeded your maximum volume storage limit of LIMIT GiB in this region."},
 	fsm.QuotaSnapshots:        {"SnapshotLimitExceeded", "You've reached the limit on the number of Amazon EBS snapshots that you can create: LIMIT."},
+	fsm.QuotaSnapshotGiB:      {"SnapshotLimitExceeded", "You have exceeded your snapshot storage limit of LIMIT GiB."},
 	fsm.QuotaImages:           {"ResourceLimitExceeded", "You have exceeded your maximum number of images, LIMIT."},
 	fsm.QuotaKeyPairs:         {"KeyPairLimitExceeded", "You've reached the limit on the number of key pairs that you can have in this AWS Region: LIMIT."},
 	fsm.QuotaVPCs:             {"VpcLimitExceeded", "The maximum number of VPCs has been reached: LIMIT."},

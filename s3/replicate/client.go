@@ -96,6 +96,12 @@ func refusalIn(body []byte) *Refusal {
 	return &Refusal{Code: found.Code, Message: found.Message}
 }
 
+// NewRequest returns a signed request without a body, about the bucket or one of its objects.
+func (c *Client) NewRequest(ctx context.Context, method, key string, q url.Values, h http.Header) (*http.Request,
+	error) {
+	return c.request(ctx, request{method: method, key: key, query: q, header: h})
+}
+
 func (c *Client) request(ctx context.Context, r request) (*http.Request, error) {
 	path := "/" + c.Bucket
 	if r.key != "" {
