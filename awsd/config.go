@@ -62,6 +62,8 @@ type Config struct {
 	Services   []Service
 	Keys       Keys
 	Authorizer Authorizer
+	// AcceptUSEast1 reports whether S3 accepts signatures for us-east-1. Policies still see Region. It is optional.
+	AcceptUSEast1 func() bool
 	// Pages encrypts page tokens. By default the key lasts as long as the server, and other servers refuse its tokens.
 	Pages pagetoken.Sealer
 	// Limits returns the rate limit of an operation for each account. A rate of 0 means no limit. By default nothing is limited.

@@ -29,7 +29,8 @@ func New(c Config) *Server {
 	c.setDefaults()
 	s := &Server{Config: c}
 	s.verifier = sigv4.New(sigv4.Config{Region: c.Region, Clock: c.Clock, Lookup: s.lookup,
-		Bucket: func(host string) string { return bucketOf(host, c.Domains()) }})
+		AcceptUSEast1: c.AcceptUSEast1,
+		Bucket:        func(host string) string { return bucketOf(host, c.Domains()) }})
 	s.throttle = newThrottle(c.Limits, c.Clock)
 	s.all = s.newFront(nil)
 	return s

@@ -18,6 +18,11 @@ var unchecked = map[string]string{
 	"CreateImageRequest.Name":                        "InvalidAMIName.Malformed",
 	"RegisterImageRequest.Name":                      "InvalidAMIName.Malformed",
 	"CreateLaunchTemplateRequest.LaunchTemplateName": "InvalidLaunchTemplateName.MalformedException",
+
+	// Imported access keys have other IDs.
+	"DeleteAccessKeyRequest.AccessKeyId":      "ValidationError",
+	"GetAccessKeyLastUsedRequest.AccessKeyId": "ValidationError",
+	"UpdateAccessKeyRequest.AccessKeyId":      "ValidationError",
 }
 
 // rewritten are patterns that RE2 cannot take as they are, or that AWS does not hold to, by hand in its words.

@@ -55,6 +55,9 @@ type Config struct {
 	Lookup Lookup           // asked once for each signed request
 	Clock  func() time.Time // the server's clock
 
+	// AcceptUSEast1 reports whether scopes of S3 may also name us-east-1. It may be nil.
+	AcceptUSEast1 func() bool
+
 	// Bucket is the bucket that a Host header names, "" when it names none. Signature Version 2 signs it;
 	// nil when no host does.
 	Bucket func(host string) string
@@ -198,13 +201,17 @@ func (v *Verifier) checkScope(c *Claim, service *protocol.Service, d dialect) er
 	}
 	// With a custom endpoint, SDKs sign for the configured region, even if that is "aws-global" or none.
 	global := c.Region == globalHome || c.Region == "aws-global" || c.Region == ""
-	if c.Region != v.Region && !(service.Global && global) {
+	if c.Region != v.Region && !(service.Global && global) && !v.isAlias(c.Region, d) {
 		return d.wrongRegion(c, v.Region)
 	}
 	if c.stamp[:8] != c.Date {
 		return d.wrongDate(c)
 	}
 	return nil
+}
+
+func (v *Verifier) isAlias(region string, d dialect) bool {
+	return d == dialectS3 && region == globalHome && v.AcceptUSEast1 != nil && v.AcceptUSEast1()
 }
 
 // checkTime refuses what was signed too long ago, or is not yet valid.

@@ -114,7 +114,7 @@ func (s *Service) ListAccessKeys(ctx context.Context, c *principal.Caller, in *a
 
 // UpdateAccessKey activates or deactivates a key.
 func (s *Service) UpdateAccessKey(ctx context.Context, c *principal.Caller, in *awsiam.UpdateAccessKeyInput) (*awsiam.UpdateAccessKeyOutput, error) {
-	id, err := param.KeyID(in.AccessKeyId)
+	id, err := s.keyID(ctx, c, in.AccessKeyId)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +136,7 @@ func (s *Service) UpdateAccessKey(ctx context.Context, c *principal.Caller, in *
 
 // DeleteAccessKey deletes a key of a user or of the caller. Errors: NoSuchEntity.
 func (s *Service) DeleteAccessKey(ctx context.Context, c *principal.Caller, in *awsiam.DeleteAccessKeyInput) (*awsiam.DeleteAccessKeyOutput, error) {
-	id, err := param.KeyID(in.AccessKeyId)
+	id, err := s.keyID(ctx, c, in.AccessKeyId)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ const notAvailable = "N/A"
 
 // GetAccessKeyLastUsed returns when a key of the caller's account was last used, accurate to about a minute. Errors: NoSuchEntity.
 func (s *Service) GetAccessKeyLastUsed(ctx context.Context, c *principal.Caller, in *awsiam.GetAccessKeyLastUsedInput) (*awsiam.GetAccessKeyLastUsedOutput, error) {
-	id, err := param.KeyID(in.AccessKeyId)
+	id, err := s.keyID(ctx, c, in.AccessKeyId)
 	if err != nil {
 		return nil, err
 	}

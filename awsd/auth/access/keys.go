@@ -51,7 +51,7 @@ func NewKeys(group Group, sealer Sealer, clock func() time.Time) *Keys {
 //
 // Errors: ErrNoSuchKey, ErrInactiveKey, ErrBadToken, ErrExpiredToken. Any other error means that the state could not be read.
 func (k *Keys) Lookup(ctx context.Context, accessKeyID, token string) (secret string, caller principal.Caller, err error) {
-	if !param.IsWord(accessKeyID, param.MinKeyID, param.MaxKeyID) {
+	if !param.IsKeyID(accessKeyID) {
 		return "", caller, ErrNoSuchKey
 	}
 	if err := k.group.ReadIndex(ctx); err != nil {

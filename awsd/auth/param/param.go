@@ -109,6 +109,14 @@ func PathPrefix(value *string) (string, error) {
 	return prefix, nil
 }
 
+// IsKeyID reports whether an access key can have this ID. Imported keys have more forms than those of AWS, but no
+// character that separates the fields of a signature.
+func IsKeyID(id string) bool {
+	return len(id) >= 3 && len(id) <= MaxKeyID && !strings.ContainsFunc(id, func(r rune) bool {
+		return (r < 'A' || r > 'Z') && (r < '0' || r > '9') && (r < 'a' || r > 'z') && !strings.ContainsRune("_+.@-", r)
+	})
+}
+
 // KeyID returns the value of the required parameter accessKeyId.
 func KeyID(value *string) (fsm.AccessKeyID, error) {
 	id, err := Required(value, "accessKeyId", MaxKeyID)
