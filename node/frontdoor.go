@@ -42,7 +42,7 @@ func (n *Node) frontDoor(services []awsd.Service, logs protocol.AccessLog) *awsd
 		Ready: n.ready, Metrics: http.HandlerFunc(n.serveMetrics), Answered: n.metrics.ObserveRequest, Traces: n.traces,
 		Issuers:  &idtoken.Issuers{Group: leaseReads{n.control}, Clock: n.clock.Now, Log: n.log},
 		Domains:  n.bucketDomains(),
-		Services: services,
+		Services: services, AcceptUSEast1: func() bool { return n.tuning.Current().AcceptUSEast1 },
 	})
 }
 

@@ -13,6 +13,8 @@ import (
 	"hive/node/cluster"
 	"hive/node/disks"
 	"hive/node/operator"
+	"hive/node/s3import"
+	"hive/s3"
 )
 
 func (d *daemon) newOperators() *operator.Service {
@@ -25,6 +27,7 @@ func (d *daemon) newOperators() *operator.Service {
 		Dial: d.guests.tunnels.DialPort, Move: d.moveInstance, LacksBaseline: d.lacksBaseline, Trace: d.trace,
 		Download: download.Bytes,
 		Trail:    d.trail, Providers: d.who.users, Tenants: d.tenants, Events: d.events.credentials,
+		Meters: func() (operator.Meters, error) { return d.objectService() }, ImportKey: d.who.users.ImportKey,
 		TestTarget: d.notify.test, Replication: replication{d.Node},
 		CheckFloating: d.checkFloatingAddress,
 		Clock:         d.clock.Now, Rand: rand.Reader, Log: d.log,
@@ -36,6 +39,7 @@ func (d *daemon) serveAdmin(ctx context.Context) error {
 	unreadable := &disks.Unreadable{
 		Store: &d.blobs.store, Objects: &d.blobs.objects, Volumes: &d.guests.volumes, Log: d.log,
 	}
+	imports := &s3import.Receiver{S3: d.objectService, Audit: d.operator.ImportBucket, Log: d.log}
 	return socket.Serve(ctx, d.dir.Path(admin.Socket), socket.Handler(socket.Config{
 		Operator: d.operator, Log: d.log,
 		Others: map[string]http.Handler{
@@ -47,6 +51,7 @@ func (d *daemon) serveAdmin(ctx context.Context) error {
 			"GET /v1/backup/files":           http.HandlerFunc(d.backups.ServeFiles),
 			"GET /v1/backup/files/{name...}": http.HandlerFunc(d.backups.ServeFiles),
 			"POST /v1/backup/log":            http.HandlerFunc(d.backups.ServeFlushLog),
+			s3import.Route:                   imports,
 			"GET /v1/unreadable":             unreadable,
 			"GET /v1/clock":                  http.HandlerFunc(d.timesync.ServeSkew),
 			"GET /v1/metrics":                http.HandlerFunc(d.sendMetrics),
@@ -104,4 +109,11 @@ func (n *Node) tenants() (operator.Compute, operator.Objects, error) {
 		return nil, nil, errors.New("this node's services are not running yet: try again in a moment")
 	}
 	return compute, objects, nil
+}
+
+func (n *Node) objectService() (*s3.Service, error) {
+	if objects := n.objects.Load(); objects != nil {
+		return objects, nil
+	}
+	return nil, errors.New("this node's S3 service is not running yet: try again in a moment")
 }

@@ -98,7 +98,7 @@ func accountsLive(t *testing.T, c *rig.Cluster) {
 	}
 }
 
-func second(_ string, err error) error { return err }
+func second[T any](_ T, err error) error { return err }
 
 // auditTells checks that the account and the operator find each change in the audit trail, with its node and index
 // and without secrets.

@@ -22,6 +22,7 @@ func accountCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			accountCreateCommand(), accountListCommand(), accountShowCommand(), accountSuspendCommand(), accountResumeCommand(),
 			accountDeleteCommand(), accountQuotaCommand(), accountRootKeyCommand(), accountDataKeyCommand(), accountOIDCKeysCommand(),
+			accountAccessKeyCommand(),
 		},
 	}
 }
@@ -217,7 +218,7 @@ func accountQuotaCommand() *cli.Command {
 	return &cli.Command{
 		Name: "quota", Usage: "show or set an account's quotas", ArgsUsage: "ACCOUNT [NAME=LIMIT …]",
 		Description: `LIMIT is a number or "default". A limit below the current usage keeps existing resources and
-prevents new ones.
+prevents new ones. s3-bytes takes a size, such as 2TiB; its usage is shown once it has a limit.
 
 Examples:
   hive account quota research
@@ -247,7 +248,7 @@ Examples:
 					if q.Default {
 						note = "default"
 					}
-					row(w, q.Name, q.Used, q.Limit, note)
+					row(w, q.Name, quotaAmount(q.Name, q.Used), quotaAmount(q.Name, q.Limit), note)
 				}
 			})
 		},
@@ -260,7 +261,10 @@ func quotasOf(words []string) (map[string]int64, error) {
 	for _, word := range words {
 		name, text, ok := strings.Cut(word, "=")
 		limit, err := strconv.ParseInt(text, 10, 64)
-		if text == "default" {
+		if name == fsm.QuotaS3Bytes {
+			limit, ok = parseByteLimit(text)
+			err = nil
+		} else if text == "default" {
 			limit, err = -1, nil
 		} else if limit < 0 {
 			ok = false

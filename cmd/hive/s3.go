@@ -21,8 +21,8 @@ import (
 
 func s3Command() *cli.Command {
 	return &cli.Command{
-		Name: "s3", Category: categoryStorage, Usage: "copy, tag, lock and delete objects in bulk",
-		Subcommands: []*cli.Command{{
+		Name: "s3", Category: categoryStorage, Usage: "import buckets, set quotas and change objects in bulk",
+		Subcommands: []*cli.Command{s3ImportCommand(), s3QuotaCommand(), {
 			Name: "batch", Usage: "run a batch operation on the objects in a bucket",
 			Description: `Every command except delete creates an S3 Batch Operations job, waits for it and prints the
 objects that failed. After Ctrl-C, the job continues in the background.`,

@@ -31,6 +31,7 @@ default.
   network.encrypted=true           encrypt instance traffic between nodes
   network.reachable=10.1.0.0/16    comma-separated private ranges that instances can reach outside their VPC
   placement.replace-after=30m      how long a node can be dead before its shard slots are reassigned; 0 for never
+  s3.accept-us-east-1=true         S3 also accepts requests signed for us-east-1, the default of MinIO clients
   s3.acls=true                     new buckets have ACLs and no public access block, as in AWS before April 2023
   s3.day=10s                       length of a day in lifecycle rules, for testing
   s3.replication=50                bucket replication bandwidth per node, in MiB/s

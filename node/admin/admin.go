@@ -286,8 +286,8 @@ type Account struct {
 // Quota is one limit of an account.
 type Quota struct {
 	Name    string `json:"name"`
-	Used    int64  `json:"used"`
-	Limit   int64  `json:"limit"`
+	Used    int64  `json:"used"`  // -1 if it is not measured
+	Limit   int64  `json:"limit"` // -1 for none
 	Default bool   `json:"default"`
 }
 

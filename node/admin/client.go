@@ -31,7 +31,7 @@ func NewClient(dir string) *Client {
 		var d net.Dialer
 		return d.DialContext(ctx, "unix", filepath.Join(dir, Socket))
 	}
-	return &Client{http: &http.Client{Transport: &http.Transport{DialContext: dial}}}
+	return &Client{http: &http.Client{Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: 64}}}
 }
 
 // Close closes the connections that are kept for later requests.
@@ -119,6 +119,16 @@ func (c *Client) Send(ctx context.Context, path string, body io.Reader) error {
 		return err
 	}
 	return answer.Close()
+}
+
+// Exchange posts a body as it is and decodes the answer into out.
+func (c *Client) Exchange(ctx context.Context, path string, body io.Reader, out any) error {
+	answer, err := c.sendBody(ctx, http.MethodPost, path, body)
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	return json.NewDecoder(answer).Decode(out)
 }
 
 // Change carries out ch and calls progress for each step.

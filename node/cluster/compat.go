@@ -91,5 +91,8 @@ func (t Tuning) checkReadable(v *fsm.View) error {
 	if !fsm.LevelReached(v, 2) && !reflect.DeepEqual(t, first) || !fsm.LevelReached(v, 3) && t.Compat != (Compat{}) {
 		return fsm.ErrNewer
 	}
+	if t.AcceptUSEast1 && !fsm.LevelReached(v, 3) {
+		return fsm.ErrNewer
+	}
 	return nil
 }

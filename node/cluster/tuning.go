@@ -50,6 +50,8 @@ type Tuning struct {
 	LifecycleDay time.Duration `json:"lifecycle_day,omitempty"`
 	// PublicBuckets gives new buckets access control lists and no public access block.
 	PublicBuckets bool `json:"public_buckets,omitempty"`
+	// AcceptUSEast1 makes S3 accept requests that are signed for us-east-1.
+	AcceptUSEast1 bool `json:"accept_us_east_1,omitempty"`
 	// ReplicationRate is how many MiB a second each node sends for the replication of buckets; 0 stands for any number.
 	ReplicationRate int64 `json:"replication_rate,omitempty"`
 	// ReplaceAfter is how long a node must be dead before its copies of volumes' logs are replaced; 0: DefaultReplaceAfter.
@@ -121,6 +123,7 @@ func (t Tuning) Settings() [][2]string {
 		{"instances.cpu-baseline", t.CPUBaseline}, {"instances.lease", duration(t.Lease)},
 		{"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)}, {"nats.url", t.NATSURL},
 		{"network.driver", driver(t.Switched)}, {"network.encrypted", yes(t.Encrypted)}, {"network.reachable", ranges(t.Reachable)}, {"placement.replace-after", patience(t.PlacesAfter)},
+		{"s3.accept-us-east-1", yes(t.AcceptUSEast1)},
 		{"s3.acls", yes(t.PublicBuckets)}, {"s3.day", duration(t.LifecycleDay)}, {"s3.replication", number(t.ReplicationRate)}, {"sts.issuer", t.Issuer},
 		{"traces.percent", fraction(t.TracesShare)}, {"traces.url", t.TracesURL},
 		{"volumes.replace-after", duration(t.ReplaceAfter)}}
@@ -279,6 +282,11 @@ func (t *Tuning) Set(key, value string) error {
 		case placesAfter:
 			t.PlacesAfter = 0
 		}
+	case "s3.accept-us-east-1":
+		if !slices.Contains([]string{"", "true", "false"}, value) {
+			return bad("true or false")
+		}
+		t.AcceptUSEast1 = value == "true"
 	case "s3.acls":
 		if !slices.Contains([]string{"", "true", "false"}, value) {
 			return bad("true or false")
@@ -329,7 +337,8 @@ func (t *Tuning) Set(key, value string) error {
 		return fmt.Errorf("%w: unknown setting %q: expected one of audit.days, audit.keep, "+
 			"endpoint.address, endpoint.domain.DOMAIN, endpoint.name, images.mirror, instances.cpu-baseline, "+
 			"instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, "+
-			"network.reachable, placement.replace-after, s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, "+
+			"network.reachable, placement.replace-after, s3.accept-us-east-1, "+
+			"s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, "+
 			"traces.percent, traces.url, volumes.replace-after", ErrBadInput, key)
 	}
 	return nil

@@ -23,7 +23,7 @@ func (o *Operator) Account(ctx context.Context, text string) (admin.Account, err
 	if err != nil {
 		return admin.Account{}, err
 	}
-	return o.accountRow(a.ID, true)
+	return o.accountDetails(ctx, a.ID)
 }
 
 // account finds an account by id or name. It waits until the local state has every acknowledged write.
@@ -209,15 +209,8 @@ func (o *Operator) ChangeAccount(ctx context.Context, account string, req admin.
 	if err != nil {
 		return admin.Account{}, err
 	}
-	for name, limit := range req.Quotas {
-		err := o.operated(ctx, a.ID, "SetQuota", map[string]any{"quota": name, "limit": limit}, &fsm.SetQuota{Account: a.ID, Name: name, Limit: limit})
-		if errors.Is(err, fsm.ErrInvalid) {
-			return admin.Account{}, fmt.Errorf("invalid quota %s=%d: "+
-				"expected a name from `hive account quota %s` and a number, or -1 for the default", name, limit, a.ID)
-		}
-		if err != nil {
-			return admin.Account{}, err
-		}
+	if err := o.setQuotas(ctx, a.ID, req.Quotas); err != nil {
+		return admin.Account{}, err
 	}
 	if req.Suspended != nil && *req.Suspended != a.Suspended {
 		a.Suspended = *req.Suspended
@@ -225,7 +218,7 @@ func (o *Operator) ChangeAccount(ctx context.Context, account string, req admin.
 			return admin.Account{}, err
 		}
 	}
-	return o.accountRow(a.ID, true)
+	return o.accountDetails(ctx, a.ID)
 }
 
 // PutProviderKeys records the keys with which an OpenID Connect provider of an account signs its tokens.
@@ -256,4 +249,10 @@ func (o *Operator) EventCredentials(ctx context.Context, req admin.EventCredenti
 		return err
 	})
 	return out, err
+}
+
+// ImportBucket runs a change that `hive s3 import` makes to a bucket, and records it in the account's audit trail.
+func (o *Operator) ImportBucket(ctx context.Context, account fsm.AccountID, bucket fsm.BucketName,
+	change func(context.Context) error) error {
+	return o.operate(ctx, account, "ImportBucket", map[string]any{"bucketName": bucket}, change)
 }

@@ -18,6 +18,7 @@ import (
 	"hive/fsm"
 	"hive/node/admin"
 	"hive/node/cluster"
+	"hive/service/iam"
 )
 
 // Control is the control group. Propose and ReadIndex wait for a leader, for a time that suits an interactive user.
@@ -114,6 +115,9 @@ type Config struct {
 	Tenants   func() (Compute, Objects, error) // the services that hold accounts' resources; an error until they run
 	// CheckFloating refuses a new floating address that is in use or that this host cannot hold.
 	CheckFloating func(netip.Addr) error
+	// Meters returns an error until S3 runs.
+	Meters    func() (Meters, error)
+	ImportKey func(context.Context, fsm.AccountID, iam.ImportedKey) error
 	// LacksBaseline returns why the guests of a node cannot have a CPU baseline, or "".
 	LacksBaseline func(ctx context.Context, node fsm.NodeID, baseline string) (string, error)
 	// Move has a running instance go on on another node. tell gets how much of it has been copied, in percent. pause is how long the guest stood

@@ -97,8 +97,8 @@ func refusalIn(body []byte) *Refusal {
 }
 
 // NewRequest returns a signed request without a body, about the bucket or one of its objects.
-func (c *Client) NewRequest(ctx context.Context, method, key string, q url.Values, h http.Header) (*http.Request,
-	error) {
+func (c *Client) NewRequest(ctx context.Context, method, key string, q url.Values, h http.Header,
+) (*http.Request, error) {
 	return c.request(ctx, request{method: method, key: key, query: q, header: h})
 }
 

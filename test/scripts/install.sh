@@ -122,6 +122,8 @@ case $target in
     need 'command -v dnsmasq' dnsmasq-base
     need 'command -v duplicity' duplicity
     test/scripts/conda.sh terraform terraform 'terraform-provider-aws>=6.46'
+    test/scripts/conda.sh minio minio-server
+    test/scripts/conda.sh mc minio-client
     ;;
   *)
     echo "install.sh: no such target: $target" >&2

@@ -232,6 +232,24 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		"POST /v1/accounts/{account}/root-keys": func(r *http.Request) (any, error) {
 			return d.CreateRootKey(r.Context(), r.PathValue("account"))
 		},
+		"GET /v1/accounts/{account}/access-keys": func(r *http.Request) (any, error) {
+			return d.AccessKeys(r.Context(), r.PathValue("account"))
+		},
+		"POST /v1/accounts/{account}/access-keys": withBody(func(r *http.Request, in admin.KeyImport) (any, error) {
+			return in.AccessKey, d.ImportAccessKey(r.Context(), r.PathValue("account"), in)
+		}),
+		"PATCH /v1/accounts/{account}/access-keys/{id}": withBody(func(r *http.Request, in admin.AccessKey) (any, error) {
+			return struct{}{}, d.UpdateAccessKey(r.Context(), r.PathValue("account"), r.PathValue("id"), in.Inactive)
+		}),
+		"DELETE /v1/accounts/{account}/access-keys/{id}": func(r *http.Request) (any, error) {
+			return struct{}{}, d.DeleteAccessKey(r.Context(), r.PathValue("account"), r.PathValue("id"))
+		},
+		"GET /v1/s3/quotas": func(r *http.Request) (any, error) {
+			return d.BucketQuotas(r.Context(), r.URL.Query().Get("account"), fsm.BucketName(r.URL.Query().Get("bucket")))
+		},
+		"PUT /v1/s3/quotas": withBody(func(r *http.Request, in admin.BucketQuota) (any, error) {
+			return d.SetBucketQuota(r.Context(), r.URL.Query().Get("account"), in)
+		}),
 		"POST /v1/accounts/{account}/data-keys": func(r *http.Request) (any, error) {
 			return struct{}{}, d.RotateDataKey(r.Context(), r.PathValue("account"))
 		},

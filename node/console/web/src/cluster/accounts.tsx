@@ -148,7 +148,7 @@ export function Account({ id }: { id: string }) {
 							empty={<p>–</p>}
 							columns={[
 								{ name: words.name, value: (q) => q.name },
-								{ name: cluster.used, value: (q) => q.used, show: (q) => number(q.used), right: true },
+								{ name: cluster.used, value: (q) => q.used, show: (q) => amount(q.used), right: true },
 								{
 									name: cluster.limit,
 									value: (q) => q.limit,
@@ -180,6 +180,9 @@ export function Account({ id }: { id: string }) {
 	);
 }
 
+/** A negative number stands for no limit, or for usage that is not measured. */
+const amount = (n: number) => (n < 0 ? '–' : number(n));
+
 function Limit({ account, q, done }: { account: string; q: Quota; done: () => void }) {
 	const [editing, setEditing] = useState(false);
 	const [value, set] = useState(q.default ? '' : String(q.limit));
@@ -192,7 +195,7 @@ function Limit({ account, q, done }: { account: string; q: Quota; done: () => vo
 	return (
 		<>
 			<button type="button" class="link" onClick={() => setEditing(true)}>
-				{number(q.limit)}
+				{amount(q.limit)}
 				<span class="hidden"> {q.name}</span>
 			</button>
 			{editing && (
