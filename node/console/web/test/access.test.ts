@@ -233,7 +233,7 @@ await flow(async (v) => {
 		assert.equal(await p.getByRole('heading', { name: 'Nodes' }).count(), 0);
 		await accessible(tenant, 'the overview of a tenant');
 		await open(tenant, '/cluster');
-		await p.getByText('Page not found').waitFor();
+		await p.getByText('This page is for operators').waitFor();
 	});
 	clean(tenant);
 });
