@@ -51,4 +51,4 @@ function App() {
 }
 
 document.addEventListener('click', follow);
-render(<App />, document.getElementById('app') as HTMLElement);
+render(<App />, document.getElementById('app') ?? document.body);

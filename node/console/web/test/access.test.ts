@@ -83,11 +83,11 @@ await flow(async (v) => {
 		await load(p);
 		await p.getByLabel('Account ID or alias').fill(account);
 		await p.getByLabel('User name').fill(user);
-		await p.getByLabel('Password', { exact: true }).fill('wrong');
-		await p.getByRole('button', { name: 'Sign in' }).click();
-		await p.getByText('incorrect account, user name or password').waitFor();
-		await p.getByLabel('Password', { exact: true }).fill('First-Password-1');
-		await p.getByRole('button', { name: 'Sign in' }).click();
+		await submit(guest, 'Sign in', {
+			wrong: { Password: 'wrong' },
+			error: 'incorrect account, user name or password',
+			right: { Password: 'First-Password-1' },
+		});
 		await p.getByLabel('New password').fill('Second-Password-2');
 		await p.getByRole('button', { name: 'Sign in' }).click();
 		await p.getByLabel('MFA code').waitFor();

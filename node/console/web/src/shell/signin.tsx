@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { ApiError, ask, type Session, session } from '../lib/api';
+import { ApiError, ask, message, type Session, session } from '../lib/api';
 import { useAction } from '../lib/load';
 import { go, place } from '../lib/router';
 import { shell } from '../text';
@@ -67,7 +67,7 @@ export function SignIn({ about }: { about: Session }) {
 				{link.error !== undefined && (
 					<Notice tone="bad">
 						<p>
-							<Marked text={(link.error as Error).message} />
+							<Marked text={message(link.error)} />
 						</p>
 					</Notice>
 				)}

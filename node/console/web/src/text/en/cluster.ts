@@ -1,3 +1,12 @@
+const effects: Record<string, string> = {
+	seal: 'This key encrypts all stored secrets. Existing sessions stay valid until they expire.',
+	gossip: 'This key encrypts gossip traffic between nodes.',
+	settings: 'This key signs the cluster settings.',
+	ca: 'All node certificates are reissued. Join tokens become invalid, and clients need the new ca.pem.',
+	storage: 'Each account gets a new key, which wraps its data keys. No data is rewritten.',
+	certificates: 'All nodes get new private keys and certificates.',
+};
+
 export const cluster = {
 	title: 'Cluster',
 	tabs: 'Cluster sections',
@@ -61,14 +70,7 @@ export const cluster = {
 	rotation: 'Rotation',
 	rotate: (kind: string) => `Rotate ${kind}`,
 	rotateAsk: 'The new key is distributed to all nodes before it is used. The cluster remains available.',
-	effects: {
-		seal: 'This key encrypts all stored secrets. Existing sessions stay valid until they expire.',
-		gossip: 'This key encrypts gossip traffic between nodes.',
-		settings: 'This key signs the cluster settings.',
-		ca: 'All node certificates are reissued. Join tokens become invalid, and clients need the new ca.pem.',
-		storage: 'Each account gets a new key, which wraps its data keys. No data is rewritten.',
-		certificates: 'All nodes get new private keys and certificates.',
-	} as Record<string, string>,
+	effects,
 	recipient: 'Public encryption key',
 	noRecipient: 'Backups require an encryption key. Create one with `hive backup key` and store it outside the cluster.',
 	setRecipient: 'Use existing key',
