@@ -80,6 +80,8 @@ type Config struct {
 	Metrics http.Handler
 	// Login serves `hive login`, unsigned, at /-/login and below. It is optional.
 	Login http.Handler
+	// HTTPSOnly reports whether plain HTTP is refused, except for health checks and inside VPCs. It is optional.
+	HTTPSOnly func() bool
 	// Answered is called for each request after its answer. It must return quickly and not keep the request. It is optional.
 	Answered func(*metrics.Request)
 	// Traces records where requests spend their time. It is optional.

@@ -26,6 +26,8 @@ func (f *front) servePage(w http.ResponseWriter, r *http.Request) bool {
 	switch {
 	case r.URL.Path == pathHealth, r.URL.Path == pathReady:
 		f.answerHealth(w, r)
+	case f.checkTLS(r) != nil:
+		return false // refused like a request for a service
 	case r.URL.Path == pathMetrics && f.Metrics != nil:
 		f.Metrics.ServeHTTP(w, r)
 	case strings.HasPrefix(r.URL.Path, pathLogin) && f.Login != nil:

@@ -36,6 +36,7 @@ func (s *Server) Run(ctx context.Context, listeners []Listener) error {
 	fronts := make([]*front, len(listeners))
 	for i, l := range listeners {
 		fronts[i] = s.newFront(l.Services)
+		fronts[i].external = l.VPC == ""
 		if fronts[i].vpc = l.VPC; fronts[i].fallback == nil {
 			return fmt.Errorf("awsd: the listener at %s offers no service: %v", l.Net.Addr(), l.Services)
 		}

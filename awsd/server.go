@@ -5,6 +5,7 @@
 package awsd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -62,6 +63,7 @@ type front struct {
 	services map[string]*Service                             // by signing name
 	fallback *Service                                        // whose words are used when a request does not tell its service
 	vpc      string                                          // Listener.VPC
+	external bool                                            // requests may come from other hosts
 }
 
 // ServeHTTP answers one request and logs it.
@@ -69,7 +71,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if f.servePage(w, r) {
 		return
 	}
-	if f.asksIssuer(r) {
+	if f.asksIssuer(r) && f.checkTLS(r) == nil {
 		f.Issuers.ServeHTTP(w, r)
 		return
 	}
@@ -82,11 +84,12 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serve handles a request from its first byte to the last byte of the answer.
 func (x *exchange) serve(r *http.Request) error {
-	if bucket := x.siteOf(r.Host); bucket != "" {
+	insecure := x.checkTLS(r)
+	if bucket := x.siteOf(r.Host); bucket != "" && insecure == nil {
 		return x.serveSite(r, bucket)
 	}
 	claim := sigv4.Read(r)
-	if err := x.choose(r, claim); err != nil {
+	if err := cmp.Or(insecure, x.choose(r, claim)); err != nil { // choose selects the format of the error
 		return err
 	}
 	if err := x.Ready(); err != nil {

@@ -135,6 +135,15 @@ var sealedTables = []sealedTable{
 	sealedIn(&BGPPeers, func(x *BGPPeer) []SealedValue {
 		return []SealedValue{{Value: &x.Password, Context: x.PasswordContext()}}
 	}),
+	sealedIn(&EndpointCertificates, func(x *EndpointCertificate) []SealedValue {
+		return []SealedValue{{Value: &x.Key, Context: SealedEndpointKey}}
+	}),
+	sealedIn(&ACMEAccounts, func(x *ACMEAccount) []SealedValue {
+		return []SealedValue{{Value: &x.Key, Context: SealedACMEKey}}
+	}),
+	sealedIn(&SSOProviders, func(x *SSOProvider) []SealedValue {
+		return []SealedValue{{Value: &x.ClientSecret, Context: SealedSSOSecret}}
+	}),
 	sealedIn(&ScrapeTokens, func(x *ScrapeToken) []SealedValue {
 		return []SealedValue{{Value: &x.Token, Context: ScrapeTokenContext}}
 	}),

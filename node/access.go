@@ -11,6 +11,7 @@ import (
 	"hive/internal/metrics"
 	"hive/net/imds"
 	"hive/net/vpc"
+	"hive/node/sso"
 	"hive/service/cloudtrail"
 	"hive/service/iam"
 	"hive/service/iam/actions"
@@ -21,6 +22,7 @@ import (
 type identity struct {
 	users      *iam.Service
 	tokens     *sts.Service
+	sso        *sso.Service
 	keys       *access.Keys
 	authorizer *access.Authorizer
 	uses       *access.Uses
@@ -61,10 +63,15 @@ func (n *Node) newIdentity() *identity {
 		uses:       access.NewUses(access.UsesConfig{Group: n.control, Region: n.cfg.Region, Clock: n.clock.Now, Log: n.log}),
 	}
 	a.needs.AdmitsFlowLogs = n.admitsFlowLogs
+	a.sso = &sso.Service{
+		Control: leaseReads{n.control}, Sealer: n.box, Denied: n.auditDeniedSignIn, Clock: n.clock.Now, Log: n.log,
+	}
 	a.tokens = sts.New(sts.Config{
-		Region: n.cfg.Region,
-		Group:  n.control, Sealer: n.box, Authorizer: a.authorizer, MFA: a.users.VerifyMFA, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+		Region: n.cfg.Region, SSO: a.sso.Identify,
+		Group: n.control, Sealer: n.box, Authorizer: a.authorizer, MFA: a.users.VerifyMFA,
+		Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 	})
+	a.sso.STS = a.tokens
 	return a
 }
 

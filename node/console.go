@@ -58,7 +58,7 @@ func (d *daemon) newConsole(front *awsd.Server) *console.Server {
 	return console.New(console.Config{
 		About: console.About{Region: d.cfg.Region, Node: string(d.cfg.Node), Version: cluster.Version},
 		Users: d.who.users, Keys: d.who.keys, Bearers: access.NewKeys(leaseReads{d.control}, sealer, d.clock.Now), Codec: session.New(sealer),
-		Root: d.rootCaller, SignedIn: d.trail.SignedIn,
+		Root: d.rootCaller, SignedIn: d.trail.SignedIn, SSO: d.who.sso,
 		Calls: front.Calls(console.CallerOf), Objects: front.ServeSession("s3", console.CallerOf),
 		Endpoint: d.apiURL, RedeemLink: d.redeemLink,
 		Share: d.share, Events: d.eventsOf, Enter: d.enter, Trace: d.traceFor,

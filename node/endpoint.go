@@ -93,7 +93,7 @@ func (d *daemon) listenFloating(front *awsd.Server, a netip.Addr) (func(context.
 				return nil // clients retry the aborted requests at the next holder
 			}
 			return err
-		}, func(ctx context.Context) error { return d.serveFloatingConsole(ctx, a) })
+		}, func(ctx context.Context) error { return d.serveFloatingConsole(ctx, a) }, d.acme.Responder(a.String()).Run)
 	}
 	return func(ctx context.Context) error {
 		d.routes.setFloating(a)

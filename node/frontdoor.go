@@ -37,7 +37,7 @@ func (n *Node) frontDoor(services []awsd.Service, logs protocol.AccessLog) *awsd
 	}
 	return awsd.New(awsd.Config{
 		Region: n.cfg.Region, Keys: who.keys, Authorizer: who.authorizer, Used: who.uses.Note,
-		Login: http.HandlerFunc(n.serveLogin),
+		Login: n.loginHandler(), HTTPSOnly: func() bool { return n.tuning.Load().HTTPSOnly },
 		Pages: n.box, Clock: n.clock.Now, Log: n.log, Drain: drainTime, Audit: n.trail.Begin, Limits: n.limits,
 		Ready: n.ready, Metrics: http.HandlerFunc(n.serveMetrics), Answered: n.metrics.ObserveRequest, Traces: n.traces,
 		Issuers:  &idtoken.Issuers{Group: leaseReads{n.control}, Clock: n.clock.Now, Log: n.log},
@@ -108,7 +108,7 @@ func (n *Node) listenAlso(out []awsd.Listener) []awsd.Listener {
 func (n *Node) serverTLS() *tls.Config {
 	return &tls.Config{
 		MinVersion:     tls.VersionTLS12,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return n.identity.Certificate(), nil },
+		GetCertificate: n.endpointCert.GetCertificate,
 	}
 }
 

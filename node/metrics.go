@@ -81,6 +81,7 @@ func (n *Node) scrape() prometheus.Gatherer {
 	n.tellClock(p)
 	n.tellMembers(p)
 	n.tellBackup(p)
+	n.addCertificateMetrics(p)
 	n.tellWorkers(p)
 	p.Set("hive_trace_spans_dropped_total", float64(n.traces.Dropped()))
 	n.tellGroups(p)

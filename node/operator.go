@@ -11,9 +11,11 @@ import (
 	"hive/node/admin"
 	"hive/node/admin/socket"
 	"hive/node/cluster"
+	"hive/node/console"
 	"hive/node/disks"
 	"hive/node/operator"
 	"hive/node/s3import"
+	"hive/node/sso"
 	"hive/s3"
 )
 
@@ -28,7 +30,9 @@ func (d *daemon) newOperators() *operator.Service {
 		Download: download.Bytes,
 		Trail:    d.trail, Providers: d.who.users, Tenants: d.tenants, Events: d.events.credentials,
 		Meters: func() (operator.Meters, error) { return d.objectService() }, ImportKey: d.who.users.ImportKey,
-		TestTarget: d.notify.test, Replication: replication{d.Node},
+		RegisterACME: d.acme.Register, ProbeSSO: sso.Probe,
+		SSORedirect: func() string { return d.consoleURL() + console.SSORedirectPath },
+		TestTarget:  d.notify.test, Replication: replication{d.Node},
 		CheckFloating: d.checkFloatingAddress,
 		Clock:         d.clock.Now, Rand: rand.Reader, Log: d.log,
 	})

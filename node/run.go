@@ -18,6 +18,7 @@ import (
 	"hive/internal/seal"
 	"hive/internal/supervise"
 	"hive/internal/trace"
+	"hive/node/acme"
 	"hive/node/backup"
 	"hive/node/certs"
 	"hive/node/cluster"
@@ -115,6 +116,7 @@ func (d *daemon) open(ctx context.Context) (err error) {
 	d.newEndpoint()
 	d.who, d.trail = d.newIdentity(), d.newTrail()
 	d.points = d.newPoints()
+	d.newCertificates()
 	d.operators = d.newOperators()
 	d.operator = d.operators.As(operator.Identity{Name: "operator", From: "admin socket"})
 	return nil
@@ -146,6 +148,7 @@ type daemon struct {
 	guard     *membership.Guard
 	monitor   *membership.Monitor
 	renewer   *certs.Renewer
+	acme      *acme.Manager
 	rotator   *rotation.Rotator
 	recovery  *recovery.Coordinator
 	restarter *upgrade.Restarter
@@ -173,6 +176,8 @@ type Node struct {
 	cfg      nodedir.Config
 	box      *seal.Box
 	identity *certs.Store
+
+	endpointCert *certs.Endpoint
 
 	// The cluster.
 	port       *peer.Port

@@ -34,6 +34,7 @@ func (d *daemon) workerTable() []worker {
 			restartable("settings", d.tuning.Run).after(replayed),
 			restartable("address", d.monitor.PublishAddress).after(replayed),
 			restartable("certificate", d.tuning.OnceCaughtUp(d.renewer.Run)).after(replayed),
+			restartable("endpoint-certificate", d.runCertificates).after(replayed),
 			restartable("level", d.gate.Run).after(replayed),
 			restartable("key-rotation", d.tuning.OnceCaughtUp(d.rotator.Run)).after(replayed),
 			restartable("backups", d.backups.Run).after(replayed),

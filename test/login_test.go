@@ -19,22 +19,32 @@ import (
 type workstation struct {
 	t    *testing.T
 	home string
+
+	hosts, systemCAs string // optional files that replace the host's
 }
 
 func newWorkstation(t *testing.T) workstation {
-	w := workstation{t, filepath.Join(t.TempDir(), "my home")}
+	w := workstation{t: t, home: filepath.Join(t.TempDir(), "my home")}
 	must(t, os.MkdirAll(w.home+"/.aws", 0o700))
 	return w
 }
 
 func (w workstation) env() []string {
-	return []string{"HOME=" + w.home, "AWS_CONFIG_FILE=" + w.home + "/.aws/config"}
+	return []string{
+		"HOME=" + w.home, "AWS_CONFIG_FILE=" + w.home + "/.aws/config", "SSL_CERT_FILE=" + w.systemCAs, "NO_PROXY=*",
+	}
+}
+
+func (w workstation) run(env []string, argv ...string) (string, error) {
+	if w.hosts != "" {
+		argv = append([]string{"unshare", "-m", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, w.hosts}, argv...)
+	}
+	return command(w.t, append(w.env(), env...), argv...)
 }
 
 func (w workstation) login(k key, args ...string) (string, error) {
-	w.t.Helper()
-	env := append(w.env(), "AWS_ACCESS_KEY_ID="+k.id, "AWS_SECRET_ACCESS_KEY="+k.secret)
-	return command(w.t, env, slices.Concat([]string{program(w.t), "login"}, args)...)
+	env := []string{"AWS_ACCESS_KEY_ID=" + k.id, "AWS_SECRET_ACCESS_KEY=" + k.secret}
+	return w.run(env, slices.Concat([]string{program(w.t), "login"}, args)...)
 }
 
 // files returns the names and contents of all files.
@@ -89,7 +99,7 @@ func TestLoginWritesAProfileOnlyAfterVerification(t *testing.T) {
 	must(t, err)
 
 	before = w.files()
-	_, err = w.login(root(c)) // the profile has the endpoint and the CA
+	_, err = w.login(key{}) // the profile has the endpoint, the CA and the key
 	must(t, err)
 	if w.files() != before {
 		t.Error("a repeated login changed the files")

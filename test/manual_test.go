@@ -389,6 +389,8 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 		must(t, os.Mkdir(r.dir+disk, 0o755))
 	}
 	r.run("hive init --region ap-southeast-2 --node node1 --disk /mnt/a --disk /mnt/b", "/mnt/", r.dir+"/", "--node node1", "--node node1 --partitions 64 --bind "+r.ips[0])
+	r.certificates()
+	r.singleSignOn()
 	r.accounts()
 	r.network()
 	r.backup()

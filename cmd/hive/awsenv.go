@@ -4,12 +4,10 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"hive/node/cluster"
 	"hive/node/nodedir"
 )
 
@@ -81,7 +79,7 @@ func nodeEndpoint(dir string) (awsEnv, error) {
 	}
 	cfg, err := nodedir.Dir(dir).LoadConfig()
 	return awsEnv{
-		endpoint: "http://" + net.JoinHostPort(cfg.Advertise, cluster.APIPort),
+		endpoint: nodedir.Dir(dir).Endpoint(cfg),
 		region:   cfg.Region,
 		ca:       filepath.Join(dir, "ca.pem"),
 	}, err

@@ -189,7 +189,8 @@ func (n devNode) namedEndpoint(ctx context.Context, otherwise string) (string, e
 	if !resolvesTo(ctx, "000000000000."+devHost, devAlso) {
 		return otherwise, nil
 	}
-	return "http://" + net.JoinHostPort(devHost, cluster.APIPort), nil
+	scheme, _, _ := strings.Cut(otherwise, "://")
+	return scheme + "://" + net.JoinHostPort(devHost, cluster.APIPort), nil
 }
 
 // pick returns the named node, or else the first running one.

@@ -23,19 +23,24 @@ func loginCommand() *cli.Command {
 	return &cli.Command{
 		Name: "login", Category: categoryAccess, Usage: "write an AWS profile for a cluster", ArgsUsage: "[URL]",
 		Description: `Run this on your workstation. It verifies the cluster and your credentials, and then writes a
-profile with the endpoint, region and CA bundle. Other profiles are preserved. URL defaults to
-the profile's current endpoint.
+profile with the endpoint, region and CA bundle. Other profiles are preserved. Without a URL, it
+updates the profile's CA bundle and signs in as before.
 
 The cluster is verified by --ca-fingerprint or by a CA that you already trust. Otherwise you are
 asked to confirm its fingerprint. The access key is read from AWS_ACCESS_KEY_ID and
-AWS_SECRET_ACCESS_KEY, or from a prompt.
+AWS_SECRET_ACCESS_KEY, or from a prompt. With --sso, you sign in at your identity provider instead.
 
 Examples:
   hive login https://cloud.example.com:9999 --ca-fingerprint sha256:HEX
+  hive login https://cloud.example.com:9999 --sso
   aws --profile hive s3 ls`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "profile", Value: "hive", Usage: "`NAME` of the profile"},
 			&cli.StringFlag{Name: "ca-fingerprint", Usage: "SHA-256 `FINGERPRINT` of the cluster's CA"},
+			&cli.BoolFlag{Name: "sso", Usage: "use single sign-on instead of an access key"},
+			&cli.StringFlag{Name: "role", Usage: "name or ARN of the `ROLE` for single sign-on"},
+			&cli.BoolFlag{Name: "use-device-code", Usage: "sign in with a browser on another device"},
+			&cli.IntFlag{Name: "redirect-port", DefaultText: "random", Usage: "local `PORT` for the browser's redirect"},
 			&cli.BoolFlag{Name: "force", Usage: "overwrite a profile that belongs to another endpoint"},
 		},
 		Action: runLogin,
@@ -50,11 +55,23 @@ func runLogin(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	target, err := verifyCluster(c, profile)
+	current, err := profile.Read()
 	if err != nil {
 		return err
 	}
-	arn, err := loginWithKeys(c, target, profile)
+	target, err := verifyCluster(c, current)
+	if err != nil {
+		return err
+	}
+	if c.Args().Present() {
+		current = nil // its credentials may be outdated or another cluster's
+	}
+	var arn string
+	if wantsSSO(c, current) {
+		arn, err = loginWithSSO(c, target, profile)
+	} else {
+		arn, err = loginWithKeys(c, target, profile, current)
+	}
 	if err != nil {
 		return err
 	}
@@ -86,11 +103,7 @@ func locateProfile(name string) (awsprofile.Profile, error) {
 }
 
 // verifyCluster verifies the cluster that the command line or the profile names.
-func verifyCluster(c *cli.Context, profile awsprofile.Profile) (none login.Cluster, err error) {
-	current, err := profile.Read()
-	if err != nil {
-		return none, err
-	}
+func verifyCluster(c *cli.Context, current awsprofile.Settings) (none login.Cluster, err error) {
 	endpoint := cmp.Or(c.Args().First(), current["endpoint_url"])
 	if endpoint == "" {
 		return none, usagef("`hive login` requires the cluster's URL, such as https://cloud.example.com:9999")
@@ -103,7 +116,7 @@ func verifyCluster(c *cli.Context, profile awsprofile.Profile) (none login.Clust
 		known = cmp.Or(known, current["ca_bundle"])
 	} else if len(current) > 0 && !c.Bool("force") {
 		return none, fmt.Errorf("the profile %s already exists for %s: choose another with --profile, or use --force",
-			profile.Name, cmp.Or(current["endpoint_url"], "AWS"))
+			c.String("profile"), cmp.Or(current["endpoint_url"], "AWS"))
 	}
 	bundle, err := textfile.Read(known)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -128,11 +141,18 @@ func confirmCA(c *cli.Context, fingerprint string) error {
 	return confirm(c, false)
 }
 
-func loginWithKeys(c *cli.Context, target login.Cluster, profile awsprofile.Profile) (arn string, err error) {
-	env := func(name string) string { return strings.TrimSpace(os.Getenv(name)) }
+func loginWithKeys(
+	c *cli.Context, target login.Cluster, profile awsprofile.Profile, current awsprofile.Settings,
+) (arn string, err error) {
+	get := func(name string) string {
+		if current["aws_access_key_id"] != "" {
+			return current[name]
+		}
+		return strings.TrimSpace(os.Getenv(strings.ToUpper(name)))
+	}
 	keys := aws.Credentials{
-		AccessKeyID: env("AWS_ACCESS_KEY_ID"), SecretAccessKey: env("AWS_SECRET_ACCESS_KEY"),
-		SessionToken: env("AWS_SESSION_TOKEN"),
+		AccessKeyID: get("aws_access_key_id"), SecretAccessKey: get("aws_secret_access_key"),
+		SessionToken: get("aws_session_token"),
 	}
 	if !keys.HasKeys() {
 		if keys, err = promptForKeys(c); err != nil {

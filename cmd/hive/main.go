@@ -91,7 +91,7 @@ Every command accepts --help and --output json.`,
 			replicationCommand(), replicationTargetCommand(), notificationTargetCommand(),
 			networkCommand(),
 			accountCommand(), awsCommand(), consoleCommand(), auditCommand(), keyCommand(), kmsCommand(),
-			loginCommand(),
+			loginCommand(), ssoCommand(), certificateCommand(),
 			completionCommand(), versionCommand(), manualCommand(), execGuestCommand(), keepLeasesCommand(),
 		},
 	}

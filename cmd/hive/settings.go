@@ -16,6 +16,7 @@ func settingsCommand() *cli.Command {
 		Description: `Each change creates a new epoch of the signed settings on all nodes. An empty value restores the
 default.
 
+  api.https-only=true              refuse plain HTTP, except for health checks and inside VPCs
   audit.days=90                    retention period of audit events
   audit.keep=50000                 maximum number of audit events per account
   endpoint.address=192.0.2.10      floating address of the API, the console and the name server

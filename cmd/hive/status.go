@@ -75,6 +75,9 @@ func showStatus(w io.Writer, a statusAnswer) {
 	showDisks(w, a.Nodes)
 	showGuests(w, a.Guests)
 	showTolerance(w, a)
+	if a.Certificates.Endpoint != nil {
+		fmt.Fprintf(w, "Certificate: %s\n", certificateSummary(a.Certificates))
+	}
 	if len(a.Problems) == 0 {
 		fmt.Fprintln(w, "\nNo problems found.")
 		return

@@ -22,8 +22,9 @@ const InfoPath = "/-/login"
 
 // Info is what a client needs to know about a cluster.
 type Info struct {
-	Region string `json:"region"`
-	CA     string `json:"ca"` // PEM: the CAs of all certificates that the cluster serves, its own first
+	Region string    `json:"region"`
+	CA     string    `json:"ca"` // PEM: the CAs of all certificates that the cluster serves, its own first
+	SSO    *Provider `json:"sso,omitempty"`
 }
 
 const (

@@ -45,10 +45,14 @@ func shorten(err error) error {
 
 // SaveKeys writes a profile with an access key.
 func (c Cluster) SaveKeys(p awsprofile.Profile, keys aws.Credentials) error {
-	return c.save(p, awsprofile.Settings{
+	err := c.save(p, awsprofile.Settings{
 		"aws_access_key_id": keys.AccessKeyID, "aws_secret_access_key": keys.SecretAccessKey,
 		"aws_session_token": keys.SessionToken,
 	})
+	if err != nil {
+		return err
+	}
+	return RemoveSession(p)
 }
 
 // save writes the CA bundle, further files, and a profile that has no source of credentials but the given one.

@@ -12,6 +12,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"hive/internal/pki"
 )
 
 // Trust says how to verify a cluster.
@@ -65,12 +67,12 @@ func (t Trust) fetch(ctx context.Context, endpoint, system string) (Info, error)
 	}
 	candidates := certificates(offer.CA)
 	if t.Fingerprint == "" {
-		t.Fingerprint = Fingerprint(candidates[0].Bytes)
+		t.Fingerprint = pki.Fingerprint(candidates[0].Bytes)
 		if err := t.Confirm(t.Fingerprint); err != nil {
 			return Info{}, err
 		}
 	}
-	i := slices.IndexFunc(candidates, func(b *pem.Block) bool { return Fingerprint(b.Bytes) == t.Fingerprint })
+	i := slices.IndexFunc(candidates, func(b *pem.Block) bool { return pki.Fingerprint(b.Bytes) == t.Fingerprint })
 	if i < 0 {
 		return Info{}, fmt.Errorf("the CA of %s does not match the fingerprint: "+
 			"check the URL, and compare the fingerprint with `hive certificate show` on a node", endpoint)
@@ -111,9 +113,6 @@ func certificates(bundle string) (blocks []*pem.Block) {
 	}
 	return blocks
 }
-
-// Fingerprint returns "sha256:" and the hash of a certificate's DER in hexadecimal.
-func Fingerprint(der []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(der)) }
 
 // ParseFingerprint normalizes a fingerprint. It also accepts OpenSSL's upper case and colons.
 func ParseFingerprint(text string) (string, error) {

@@ -11,6 +11,11 @@ var Catalogue = []Metric{
 	{"hive_nodes", Gauge, "health", "Cluster members by state, as seen by this node: alive, suspect, dead or unknown."},
 	{"hive_certificate_expiry_seconds", Gauge, "", "Expiration time of the node certificate, " +
 		"in seconds since the Unix epoch. Nodes renew it after a third of its lifetime."},
+	{"hive_endpoint_certificate_expiry_seconds", Gauge, "", "Expiration time of the imported or ACME certificate, " +
+		"in seconds since the Unix epoch."},
+	{"hive_endpoint_certificate_expiring", Gauge, "", "1 if the imported or ACME certificate has less than 30 days " +
+		"and less than a quarter of its lifetime left."},
+	{"hive_acme_failed_orders", Gauge, "", "Consecutive ACME orders that have failed."},
 
 	{"hive_clock_skew_seconds", Gauge, "", "How far the node's system clock is ahead of the cluster time."},
 	{"hive_clock_expiry_held", Gauge, "", "1 while expiration is paused because the cluster time jumped forward."},

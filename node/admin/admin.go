@@ -36,6 +36,8 @@ type Status struct {
 	Backup     *BackupPlan   `json:"backup,omitempty"` // nil while no backups are scheduled
 	Restored   *Restored     `json:"restored,omitempty"`
 
+	// Certificates is empty while the state is unavailable.
+	Certificates Certificates `json:"certificates,omitzero"`
 	// Backlogs has the notification targets that do not take their messages, or have not taken some, by name.
 	Backlogs map[string]Backlog `json:"notification_backlogs,omitempty"`
 	// Untold is how many changes were never compared with the notifications that buckets ask for.

@@ -253,7 +253,7 @@ func (o InitOptions) answer(dir nodedir.Dir, cfg nodedir.Config, g genesis) (Ini
 	out := Initialised{
 		ClusterID: cfg.ClusterID, Node: cfg.Node, Dir: o.Dir, Token: g.Token, AccessKey: g.Access, Nodes: g.Nodes,
 		JoinCommand: cfg.JoinCommand(g.Token), Credentials: dir.Path(nodedir.FileCredentials),
-		Endpoint: cfg.Endpoint(), CAFile: dir.Path(nodedir.FileCA), HostsFile: dir.Path(nodedir.FileHosts),
+		Endpoint: dir.Endpoint(cfg), CAFile: dir.Path(nodedir.FileCA), HostsFile: dir.Path(nodedir.FileHosts),
 		ZoneFile: dir.Path(nodedir.FileZone),
 	}
 	return out.withEndpoint(o.EndpointOptions, cfg.Advertise)

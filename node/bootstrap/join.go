@@ -106,7 +106,7 @@ func (o *JoinOptions) normalise() (cluster.JoinToken, error) {
 func (o JoinOptions) answer(c nodedir.Config) Joined {
 	return Joined{
 		ClusterID: c.ClusterID, Node: c.Node, Dir: o.Dir, Region: c.Region,
-		Endpoint: c.Endpoint(), CAFile: filepath.Join(o.Dir, nodedir.FileCA),
+		Endpoint: nodedir.Dir(o.Dir).Endpoint(c), CAFile: filepath.Join(o.Dir, nodedir.FileCA),
 	}
 }
 

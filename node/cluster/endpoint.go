@@ -2,9 +2,7 @@ package cluster
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"encoding/pem"
-	"fmt"
 	"maps"
 	"net"
 	"net/netip"
@@ -12,6 +10,7 @@ import (
 	"strings"
 
 	"hive/fsm"
+	"hive/internal/pki"
 )
 
 // Keys of the settings of the cluster's endpoint.
@@ -124,5 +123,5 @@ func CAFingerprint(ca []byte) string {
 	if block == nil {
 		return ""
 	}
-	return fmt.Sprintf("sha256:%x", sha256.Sum256(block.Bytes))
+	return pki.Fingerprint(block.Bytes)
 }

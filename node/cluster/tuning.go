@@ -24,6 +24,8 @@ type Tuning struct {
 	// Throttle limits the calls of each account. Its keys are "ec2:RunInstances", "ec2:*" or "*", and the most
 	// specific one applies.
 	Throttle map[string]Rate `json:"throttle,omitempty"`
+	// HTTPSOnly makes the API refuse plain HTTP.
+	HTTPSOnly bool `json:"https_only,omitempty"`
 	// AuditDays is how long audit events are kept, and AuditKeep is how many are kept for an account. 0 means the
 	// default.
 	AuditDays int   `json:"audit_days,omitempty"`
@@ -117,7 +119,8 @@ func (t Tuning) Limit(service, op string) (Rate, bool) {
 
 // Settings returns all settings with their keys and values. "" means the default.
 func (t Tuning) Settings() [][2]string {
-	out := [][2]string{{"audit.days", number(int64(t.AuditDays))}, {"audit.keep", number(t.AuditKeep)},
+	out := [][2]string{{"api.https-only", yes(t.HTTPSOnly)},
+		{"audit.days", number(int64(t.AuditDays))}, {"audit.keep", number(t.AuditKeep)},
 		{KeyEndpointAddress, addressText(t.EndpointAddress)}, {KeyEndpointName, t.EndpointName},
 		{"images.mirror", t.ImageMirror},
 		{"instances.cpu-baseline", t.CPUBaseline}, {"instances.lease", duration(t.Lease)},
@@ -202,6 +205,11 @@ func (t *Tuning) Set(key, value string) error {
 		return t.Compat.set(key, value, bad)
 	}
 	switch key {
+	case "api.https-only":
+		if !slices.Contains([]string{"", "true", "false"}, value) {
+			return bad("true or false")
+		}
+		t.HTTPSOnly = value == "true"
 	case "audit.days":
 		if !isNumber || n > 3650 {
 			return bad("a number of days from 1 to 3650")
@@ -334,7 +342,7 @@ func (t *Tuning) Set(key, value string) error {
 			t.ReplaceAfter = 0
 		}
 	default:
-		return fmt.Errorf("%w: unknown setting %q: expected one of audit.days, audit.keep, "+
+		return fmt.Errorf("%w: unknown setting %q: expected one of api.https-only, audit.days, audit.keep, "+
 			"endpoint.address, endpoint.domain.DOMAIN, endpoint.name, images.mirror, instances.cpu-baseline, "+
 			"instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, "+
 			"network.reachable, placement.replace-after, s3.accept-us-east-1, "+

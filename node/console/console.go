@@ -47,6 +47,7 @@ type Config struct {
 	Users   Users
 	Keys    Keys
 	Bearers Bearers
+	SSO     SSO
 	Codec   *session.Codec // makes the tokens of Bearers
 	// Root returns the root user of the account that init created. Who has a link of `hive console` is signed in as that user.
 	Root func(context.Context) (principal.Caller, error)
@@ -104,6 +105,10 @@ func New(cfg Config) *Server {
 	s.mux.HandleFunc("GET /-/session", s.tellSession)
 	s.mux.HandleFunc("POST /-/session", s.signIn)
 	s.mux.HandleFunc("DELETE /-/session", s.signOut)
+	s.mux.HandleFunc("GET /-/sso", s.describeSSO)
+	s.mux.HandleFunc("POST /-/sso/begin", s.ssoStep(s.beginSSO))
+	s.mux.HandleFunc("POST /-/sso/finish", s.ssoStep(s.finishSSO))
+	s.mux.HandleFunc("POST /-/sso/assume", s.ssoStep(s.assumeSSORole))
 	s.mux.Handle("POST /-/api/", s.signedIn(http.StripPrefix("/-/api", cfg.Calls)))
 	s.mux.Handle("/-/objects/", s.signedIn(http.StripPrefix("/-/objects", harmless(cfg.Objects))))
 	s.mux.Handle("POST /-/share", s.signedIn(http.HandlerFunc(s.share)))

@@ -169,13 +169,21 @@ var (
 // signIn begins a session, which the browser keeps in a cookie that its scripts cannot read.
 func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
 	var in SignIn
+	if readSignIn(w, r, &in) {
+		s.signInWith(w, r, in)
+	}
+}
+
+// readSignIn is read for requests without a session, which must come from the console's own page too.
+func readSignIn(w http.ResponseWriter, r *http.Request, into any) bool {
 	if !fromHere(r) {
 		refuse(w, http.StatusForbidden, "WrongPage", "Sign in from the console's sign-in page.")
-		return
+		return false
 	}
-	if !read(w, r, &in) {
-		return
-	}
+	return read(w, r, into)
+}
+
+func (s *Server) signInWith(w http.ResponseWriter, r *http.Request, in SignIn) {
 	c, err := s.admit(r.Context(), in)
 	describe(&c, r)
 	for _, no := range refusals {

@@ -48,6 +48,7 @@ func Of(s admin.Status, now time.Time) []Problem {
 	d.endpoint()
 	d.notifications()
 	d.backups()
+	d.certificate()
 	d.keys()
 	for _, w := range s.Warnings {
 		d.add(w, "", "See this node's log for details.")

@@ -131,7 +131,13 @@ func (d Dir) configure(edit func(*Config) error) (Config, error) {
 	return cfg, d.WriteJSON(FileNode, cfg)
 }
 
-func (c Config) Endpoint() string { return "http://" + net.JoinHostPort(c.Advertise, cluster.APIPort) }
+func (d Dir) Endpoint(c Config) string {
+	scheme := "http://"
+	if b, err := d.Bundle(c); err == nil && b.Tuning.HTTPSOnly { // the daemon reports unreadable settings
+		scheme = "https://"
+	}
+	return scheme + net.JoinHostPort(c.Advertise, cluster.APIPort)
+}
 
 // JoinCommand returns the command with which another node joins through this one.
 func (c Config) JoinCommand(token string) string {

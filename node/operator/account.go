@@ -12,9 +12,11 @@ import (
 	"hive/service/iam"
 )
 
-// Providers records the keys of OpenID Connect providers, because Hive never fetches them.
+// Providers records the keys of accounts' OpenID Connect providers, which Hive never fetches, and creates roles for
+// single sign-on.
 type Providers interface {
 	RecordProviderKeys(ctx context.Context, account fsm.AccountID, provider string, jwks []byte) (keys int, err error)
+	CreateSSORole(ctx context.Context, account fsm.AccountID, name, policy string) error
 }
 
 // Account returns one account, by id or name, with its keys, quotas and resources.

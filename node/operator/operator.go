@@ -124,6 +124,12 @@ type Config struct {
 	// still, in ms.
 	Move   func(ctx context.Context, i fsm.Instance, to fsm.NodeCapacity, tell func(percent int)) (pause int64, err error)
 	Events func(context.Context, admin.EventCredentialsRequest) (admin.EventCredentials, error)
+	// RegisterACME creates an account at an ACME CA.
+	RegisterACME func(context.Context, admin.ACMERequest) (fsm.ACMEAccount, error)
+	// ProbeSSO checks an identity provider and returns the scopes to request from it.
+	ProbeSSO func(context.Context, fsm.SSOProvider) ([]string, error)
+	// SSORedirect returns the console's redirect URI.
+	SSORedirect func() string
 	// TestTarget sends a test message to a notification target, and returns why the target has not taken it.
 	TestTarget func(ctx context.Context, target fsm.NotificationTarget) error
 	// Download returns the content of a URL, up to limit bytes.

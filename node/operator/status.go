@@ -35,6 +35,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	out.Formed, out.TargetSize = known.cluster.Formed, known.cluster.TargetSize
 	out.Guests, out.Repair, out.Places = known.guests, known.repair, known.places
 	out.Absent = known.absent
+	out.Certificates = known.certs
 	out.Backlogs, out.Untold, out.VolumeLogs = known.backlogs, known.untold, known.logs
 	out.Backup, out.Rotating, out.Restored = known.backup, known.rotating, known.restored
 	for _, m := range known.members {
@@ -93,6 +94,7 @@ type knownState struct {
 	keys    []string // lost or damaged keys
 	logs    *admin.VolumeLogs
 	backup  *admin.BackupPlan
+	certs   admin.Certificates
 
 	restored *admin.Restored
 	rotating []fsm.KeyKind
@@ -110,6 +112,9 @@ func (s *Service) readState() (out knownState) {
 		}
 		var err error
 		if out.restored, err = restoredStatus(v, out.cluster); err != nil {
+			return err
+		}
+		if out.certs, err = CertificatesIn(v); err != nil {
 			return err
 		}
 		out.guests, out.absent = s.cfg.Self.Guests(v), absentGuests(v)

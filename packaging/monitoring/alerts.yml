@@ -179,6 +179,19 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires soon"
           description: "Automatic renewal has failed. Run `hive log-level info` and check the node's log for the cause."
+      - alert: HiveEndpointCertificateExpires
+        expr: max(hive_endpoint_certificate_expiring) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of the cluster's name expires soon or has expired"
+          description: "Run `hive certificate import` with a new certificate, or `hive certificate renew` with ACME."
+      - alert: HiveACMERenewalFails
+        expr: max(hive_acme_failed_orders) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "ACME orders have been failing for an hour"
+          description: "Run `hive certificate show` for the cause, fix it, and run `hive certificate renew`."
       - alert: HiveFilesRunOut
         expr: hive_process_open_files > 0.8 * hive_process_max_files
         for: 5m

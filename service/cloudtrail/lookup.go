@@ -131,7 +131,7 @@ func JSON(e *fsm.AuditEvent, region string) []byte {
 	identity := map[string]any{"type": e.Type, "principalId": e.PrincipalID, "accountId": cmp.Or(e.Caller, e.Account)}
 	set(identity, "arn", e.Principal)
 	set(identity, "accessKeyId", e.AccessKey)
-	if e.Type == "IAMUser" {
+	if e.Type == "IAMUser" || e.Type == "WebIdentityUser" || e.Type == "SAMLUser" {
 		set(identity, "userName", e.UserName)
 	}
 	if e.Issuer != "" || e.MFA {
@@ -153,6 +153,7 @@ func JSON(e *fsm.AuditEvent, region string) []byte {
 		"additionalEventData": additional,
 	}
 	set(record, "sharedEventID", e.Shared)
+	set(record, "errorMessage", e.Message) // a failed sign-in has no code
 	if e.Code != "" {
 		record["errorCode"], record["errorMessage"] = e.Code, e.Message
 	}

@@ -33,6 +33,8 @@ type Config struct {
 	Group      access.Group
 	Sealer     access.Sealer
 	Authorizer *access.Authorizer
+	// SSO verifies a token of the cluster's single sign-on provider, and returns nil for any other. It is optional.
+	SSO func(ctx context.Context, token, roleARN string) (*SSOUser, error)
 	// MFA verifies and uses up a code of a user's device. The user is "" for the root user. Errors: access.ErrMFA.
 	MFA   func(ctx context.Context, account fsm.AccountID, user fsm.EntityID, serial, code string) error
 	Clock func() time.Time

@@ -32,7 +32,7 @@ const (
 )
 
 // AssumeRoleWithWebIdentity issues temporary credentials of a role to the holder of an OIDC provider's token. The request is not
-// signed. The token is verified with the keys that an operator has recorded for the provider; nothing is fetched from it. Errors:
+// signed. A token of an account's provider is verified with the keys that an operator has recorded. Errors:
 // InvalidIdentityToken, ExpiredTokenException, IDPRejectedClaim, AccessDenied, and those of AssumeRole.
 func (s *Service) AssumeRoleWithWebIdentity(ctx context.Context, c *principal.Caller, in *awssts.AssumeRoleWithWebIdentityInput) (*awssts.AssumeRoleWithWebIdentityOutput, error) {
 	ask, err := newAssumption(&awssts.AssumeRoleInput{
@@ -51,18 +51,17 @@ func (s *Service) AssumeRoleWithWebIdentity(ctx context.Context, c *principal.Ca
 	if len(text) < minIdentity {
 		return nil, param.Constraint("'***'", "webIdentityToken", "Member must have length greater than or equal to 4")
 	}
-	id, err := s.identity(ctx, fsm.AccountID(principal.AccountOf(ask.arn)), text)
+	id, err := s.identityFor(ctx, ask.arn, text)
 	if err != nil {
 		return nil, err
 	}
 	if c.Anonymous { // the audit trail names the holder of the token, as AWS's does
 		c.Account, c.UserName, c.UserID = string(id.provider.Account), id.subject, id.provider.ARN()+":"+id.client+":"+id.subject
+		if id.sso != nil {
+			c.UserName = id.sso.Name
+		}
 	}
-	stranger := &principal.Caller{Anonymous: true, SourceIP: c.SourceIP, VPC: c.VPC, Secure: c.Secure, UserAgent: c.UserAgent, RequestID: c.RequestID, Region: c.Region}
-	if err := id.into(ask, stranger); err != nil {
-		return nil, err
-	}
-	role, err := s.assume(ctx, stranger, ask)
+	role, err := s.assumeAs(ctx, c, id, ask)
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +81,25 @@ func (s *Service) AssumeRoleWithWebIdentity(ctx context.Context, c *principal.Ca
 	}, nil
 }
 
+// assumeAs is assume for a web identity. Only the origin of the request counts of its caller.
+func (s *Service) assumeAs(
+	ctx context.Context, c *principal.Caller, id *webIdentity, ask *assumption,
+) (fsm.Role, error) {
+	stranger := &principal.Caller{
+		Anonymous: true, SourceIP: c.SourceIP, VPC: c.VPC, Secure: c.Secure, UserAgent: c.UserAgent,
+		RequestID: c.RequestID, Region: c.Region,
+	}
+	if err := id.into(ask, stranger); err != nil {
+		return fsm.Role{}, err
+	}
+	if id.sso != nil {
+		if err := id.sso.admit(ask); err != nil {
+			return fsm.Role{}, err
+		}
+	}
+	return s.assume(ctx, stranger, ask)
+}
+
 // webIdentity is a verified identity token with its provider.
 type webIdentity struct {
 	provider fsm.OIDCProvider
@@ -89,6 +107,7 @@ type webIdentity struct {
 	subject  string
 	client   string // the client id in the audience that the provider knows
 	claims   map[string]json.RawMessage
+	sso      *SSOUser // nil for an account's own provider
 }
 
 func invalidIdentity(format string, args ...any) error {

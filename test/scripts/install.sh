@@ -105,6 +105,7 @@ case $target in
     need 'command -v qemu-img && command -v qemu-io' qemu-utils
     need 'command -v fio' fio
     need 'ls /usr/lib/postgresql/*/bin/postgres' postgresql # tests start their own; its service is not used
+    need 'command -v pebble' pebble # an ACME CA for tests
     need 'command -v rclone' rclone # clients of S3
     need 'command -v restic' restic
     need 'command -v s3cmd' s3cmd
@@ -118,6 +119,8 @@ case $target in
     need 'command -v node && command -v npm' nodejs npm
     ;;
   clients)
+    need 'command -v slapd' slapd # tests start their own; its service is not used
+    need 'command -v etcd' etcd-server # likewise
     need 'command -v s3fs' s3fs
     need 'command -v dnsmasq' dnsmasq-base
     need 'command -v duplicity' duplicity
@@ -168,3 +171,7 @@ if [ -n "$venv" ]; then
   .tools/aws/bin/pip --quiet install awscli
 fi
 test/scripts/toolchain.sh
+if [ "$target" = clients ]; then
+  test/scripts/dex.sh
+  test/scripts/matrix.sh # the current aws CLI and boto3
+fi

@@ -83,7 +83,7 @@ func (d *door) moveInstance(w http.ResponseWriter, r *http.Request) {
 
 // calls returns the operations that answer with a value.
 func (d *door) calls() map[string]func(*http.Request) (any, error) {
-	return map[string]func(*http.Request) (any, error){
+	calls := map[string]func(*http.Request) (any, error){
 		"GET /v1/status": func(r *http.Request) (any, error) {
 			return d.Status(r.Context(), r.URL.Query().Get("nodes") == "all")
 		},
@@ -260,6 +260,8 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 			return d.EventCredentials(r.Context(), in)
 		}),
 	}
+	maps.Copy(calls, d.trustCalls())
+	return calls
 }
 
 // withBody decodes the request's JSON body for call.

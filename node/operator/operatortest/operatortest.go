@@ -24,6 +24,7 @@ import (
 	"hive/node/admin"
 	"hive/node/cluster"
 	"hive/node/operator"
+	"hive/node/sso"
 	"hive/service/cloudtrail"
 	"hive/service/iam"
 	"hive/service/kms/keystore"
@@ -91,6 +92,7 @@ func New(t testing.TB) *Cluster {
 		Events: func(_ context.Context, req admin.EventCredentialsRequest) (admin.EventCredentials, error) {
 			return admin.EventCredentials{Account: req.Account, User: req.Account}, nil
 		},
+		ProbeSSO: sso.Probe, SSORedirect: func() string { return "https://cloud.test:9443/sign-in" },
 		Replication: replication{},
 		Trace: func(_ *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error) { // tells what it was asked
 			return fsm.Trace{From: fsm.TraceEnd{Address: q.From}, To: fsm.TraceEnd{Address: q.To}, Protocol: q.Protocol, Port: q.Port}, nil

@@ -5,6 +5,7 @@ import { go, place } from '../lib/router';
 import { shell } from '../text';
 import { Marked, Notice } from '../ui/basic';
 import { Form, Text } from '../ui/form';
+import { SingleSignOn } from './sso';
 
 // SignIn is the page for whoever has not signed in. A link of `hive console` has its secret behind the #, which browsers send to nobody.
 export function SignIn({ about }: { about: Session }) {
@@ -71,6 +72,7 @@ export function SignIn({ about }: { about: Session }) {
 						</p>
 					</Notice>
 				)}
+				<SingleSignOn />
 				<div class="switch">
 					{(['password', 'key'] as const).map((w) => (
 						<button key={w} type="button" aria-pressed={way === w} onClick={() => setWay(w)}>
