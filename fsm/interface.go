@@ -127,6 +127,8 @@ func checkInterface(v *View, n Interface) error {
 	for _, text := range all {
 		if a, err := netip.ParseAddr(text); err != nil || !cidr.Contains(a) {
 			return Refuse(ErrInvalid, "address", text)
+		} else if s.LeftToLAN(a) { // the subnet was bridged after the address was chosen
+			return Refuse(ErrConflict, "address", text)
 		}
 	}
 	for _, g := range n.Groups {

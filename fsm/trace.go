@@ -70,6 +70,7 @@ const (
 	StepService         = "service" // of the VPC itself: DNS, metadata, the AWS API
 	StepOutside         = "outside" // of all VPCs
 	StepNode            = "node"
+	StepHost            = "host" // its interfaces, and the firewall rules of other programs
 )
 
 // Reasons why a packet stops, with the codes of AWS's Reachability Analyzer.

@@ -71,6 +71,8 @@ type Subnet struct {
 	NameA     *bool `cbor:"10,keyasint,omitempty"`
 	NameAAAA  *bool `cbor:"11,keyasint,omitempty"`
 	NamedByID bool  `cbor:"12,keyasint,omitempty"`
+	// Bridge is nil unless an operator has connected the subnet to a LAN.
+	Bridge *Bridge `cbor:"13,keyasint,omitempty"`
 }
 
 // MapsPublic tells whether instances in the subnet get a public address when they are launched.
@@ -167,7 +169,7 @@ var (
 			Type: "subnet", Prefix: "subnet", Service: "ec2", Trail: "AWS::EC2::Subnet", Quota: QuotaSubnets, Event: "Subnet",
 			Needs: []string{"vpc"},
 		},
-		Indexes: []TableIndex[Subnet]{{ByVPC, func(x *Subnet) []string { return under(x.VPC) }}},
+		Indexes: []TableIndex[Subnet]{{ByVPC, func(x *Subnet) []string { return under(x.VPC) }}, {ByState, subnetStates}},
 	}
 	SecurityGroups = Table[SecurityGroupID, SecurityGroup]{
 		Name: "security-group", Owner: func(x *SecurityGroup) AccountID { return x.Account },

@@ -58,6 +58,10 @@ func CheckAddress(subnet fsm.Subnet, text string) (string, error) {
 	if at := binary.BigEndian.Uint32(a.AsSlice()); at < first || at-first >= count {
 		return "", base.Invalid("Address %s is in subnet's reserved address range", text)
 	}
+	if subnet.LeftToLAN(a) {
+		return "", base.Invalid("Address %s belongs to the LAN that the subnet is bridged to. Specify an address in %s.",
+			text, subnet.Bridge.Range)
+	}
 	return a.String(), nil
 }
 

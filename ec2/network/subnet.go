@@ -85,6 +85,13 @@ func (s *Service) subnetRow(x fsm.Subnet, tags []fsm.Tag, used uint32) (subnetRo
 		return subnetRow{}, err
 	}
 	_, count := AddressRange(cidr)
+	if x.Bridge != nil {
+		own, err := fsm.ParseAddressRange(x.Bridge.Range)
+		if err != nil {
+			return subnetRow{}, err
+		}
+		count = uint32(own.Size())
+	}
 	return subnetRow{x, tags, int32(count - used), s.ARNOf(x.Account, "subnet/"+string(x.ID)), s.ZoneID(x.Zone)}, nil
 }
 

@@ -32,12 +32,14 @@ func reservationsIn(v *fsm.View, subnet fsm.SubnetID) (out []reservation) {
 }
 
 // Reserved returns a function that tells whether an address of a subnet is reserved. Interfaces get such an address only if the request
-// names it.
+// names it, and never one that a bridge leaves to the LAN.
 func Reserved(v *fsm.View, subnet fsm.SubnetID) func(address string) bool {
 	list := reservationsIn(v, subnet)
+	record, _ := fsm.Subnets.Get(v, subnet)
 	return func(address string) bool {
 		a, err := netip.ParseAddr(address)
-		return err == nil && slices.ContainsFunc(list, func(r reservation) bool { return r.cidr.Contains(a) })
+		return err == nil &&
+			(record.LeftToLAN(a) || slices.ContainsFunc(list, func(r reservation) bool { return r.cidr.Contains(a) }))
 	}
 }
 

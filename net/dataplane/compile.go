@@ -30,7 +30,7 @@ var hooks = map[nftables.TableFamily]map[string]nftables.ChainHook{
 		"prerouting": unix.NF_INET_PRE_ROUTING, "input": unix.NF_INET_LOCAL_IN, "forward": unix.NF_INET_FORWARD,
 		"postrouting": unix.NF_INET_POST_ROUTING, "ingress": 5,
 	},
-	nftables.TableFamilyARP:    {"input": 0},
+	nftables.TableFamilyARP:    {"input": 0, "output": arpOut},
 	nftables.TableFamilyNetdev: {"ingress": unix.NF_NETDEV_INGRESS},
 }
 
@@ -50,6 +50,8 @@ var fields = map[vpc.Field]field{
 	vpc.Version:          {set: nftables.TypeNFProto, load: meta(expr.MetaKeyNFPROTO), parse: version},
 	vpc.ARPMAC:           {set: nftables.TypeEtherAddr, load: payload(expr.PayloadBaseNetworkHeader, 8, 6), parse: macBytes},
 	vpc.ARPAddress:       {set: nftables.TypeIPAddr, load: payload(expr.PayloadBaseNetworkHeader, 14, 4), parse: addressBytes},
+	vpc.ARPOperation:     {set: nftables.TypeARPOp, load: payload(expr.PayloadBaseNetworkHeader, 6, 2), parse: portBytes},
+	vpc.DestinationMAC:   {set: nftables.TypeEtherAddr, load: payload(expr.PayloadBaseLLHeader, 0, 6), parse: macBytes},
 	vpc.Protocol:         {set: nftables.TypeInetProto, load: meta(expr.MetaKeyL4PROTO), parse: protocol},
 	vpc.DestPort:         {set: nftables.TypeInetService, load: payload(expr.PayloadBaseTransportHeader, 2, 2), parse: portBytes},
 	vpc.Ports:            {set: nftables.TypeMark, load: payload(expr.PayloadBaseTransportHeader, 0, 4), parse: number},
@@ -189,6 +191,8 @@ func compile(r vpc.Rule, sets map[string]*nftables.Set) ([]expr.Any, error) {
 		return append(out, &expr.Masq{}), nil
 	case vpc.Claim:
 		return append(out, setMeta(expr.MetaKeyPKTTYPE, []byte{unix.PACKET_HOST})...), nil
+	case vpc.WriteARPAddress:
+		return append(out, writeARPAddress()), nil
 	case vpc.Reset:
 		return append(out, &expr.Reject{Type: unix.NFT_REJECT_TCP_RST}), nil
 	case vpc.Count:
@@ -231,6 +235,14 @@ func setMeta(key expr.MetaKey, value []byte) []expr.Any {
 	return []expr.Any{
 		&expr.Immediate{Register: firstRegister, Data: value},
 		&expr.Meta{Key: key, Register: firstRegister, SourceRegister: true},
+	}
+}
+
+// writeARPAddress makes the first register the sender address of an ARP packet.
+func writeARPAddress() expr.Any {
+	return &expr.Payload{
+		OperationType: expr.PayloadWrite, SourceRegister: firstRegister,
+		Base: expr.PayloadBaseNetworkHeader, Offset: 14, Len: 4,
 	}
 }
 
@@ -286,7 +298,7 @@ func compileMatch(m vpc.Match, vmap bool, sets map[string]*nftables.Set) ([]expr
 			out = append(out, &expr.Meta{Key: expr.MetaKeyNFPROTO, Register: register},
 				&expr.Cmp{Op: expr.CmpOpEq, Register: register, Data: []byte{f.only}})
 		}
-		if name == vpc.SourceMAC {
+		if name == vpc.SourceMAC || name == vpc.DestinationMAC {
 			out = append(out, &expr.Meta{Key: expr.MetaKeyIIFTYPE, Register: register},
 				&expr.Cmp{Op: expr.CmpOpEq, Register: register, Data: binary.NativeEndian.AppendUint16(nil, unix.ARPHRD_ETHER)})
 		}
@@ -326,7 +338,8 @@ func compare(f field, value string) ([]expr.Any, error) {
 		mask, err := f.parse(under)
 		return masked(raw, mask), err
 	}
-	if first, last, ok := strings.Cut(value, "-"); ok && f.set == nftables.TypeInetService {
+	first, last, isRange := strings.Cut(value, "-")
+	if isRange && (f.set == nftables.TypeInetService || f.set == nftables.TypeIPAddr) {
 		from, err := f.parse(first)
 		if err != nil {
 			return nil, err
@@ -392,6 +405,8 @@ func verdict(v vpc.Verdict) (*expr.Verdict, error) {
 		return &expr.Verdict{Kind: expr.VerdictAccept}, nil
 	case "drop":
 		return &expr.Verdict{Kind: expr.VerdictDrop}, nil
+	case "return":
+		return &expr.Verdict{Kind: expr.VerdictReturn}, nil
 	case "jump":
 		return &expr.Verdict{Kind: expr.VerdictJump, Chain: chain}, nil
 	case "goto":

@@ -86,6 +86,7 @@ type Dataplane struct {
 	wake   chan struct{}
 	bare   atomic.Pointer[Bare] // nil: nothing is to be encrypted
 	lease  lease
+	offLAN atomic.Pointer[map[fsm.SubnetID]error] // see BridgeProblems
 
 	mu       sync.Mutex // guards the fields below, and every change of the network
 	spaces   map[fsm.VPCID]*space
@@ -138,7 +139,7 @@ func New(cfg Config) (*Dataplane, error) {
 		return nil, errors.Join(fmt.Errorf("netlink: %w", err), ns.Close())
 	}
 	return &Dataplane{cfg: cfg, ns: ns, home: home, bridge: newBridge(cfg, ns, home), ready: make(chan struct{}), wake: make(chan struct{}, 1),
-		spaces: map[fsm.VPCID]*space{}, hosted: true, pooled: true}, nil
+		spaces: map[fsm.VPCID]*space{}, hosted: true, pooled: true, lease: lease{bridged: map[string]bool{}}}, nil
 }
 
 // Run reconciles the network until ctx ends, and leaves it in place. It may be called once.
@@ -237,7 +238,7 @@ func (d *Dataplane) reconcile(look bool) error {
 	}
 	unprepared := d.prepareHost(want, look) // the rest of the network works without it
 	if unprepared == nil && !look && d.done != nil && reflect.DeepEqual(*d.done, want) {
-		return nil
+		return d.checkLANs()
 	}
 	d.done = nil
 	errs := []error{unprepared}
@@ -265,7 +266,7 @@ func (d *Dataplane) reconcile(look bool) error {
 		errs = append(errs, s.endConnections())
 	}
 	spaces, err := d.withFormerTargets(want.Spaces, look)
-	errs = append(errs, err, d.removeStrays(names))
+	errs = append(errs, err, d.removeStrays(names), d.checkLANs())
 	unopened, err := d.bridge.connect(spaces, look)
 	if len(unopened) > 0 {
 		err = errors.Join(err, unopenedError(unopened))
@@ -292,6 +293,9 @@ func (d *Dataplane) ensure(want vpc.Space, look bool) (*space, error) {
 	s, err := d.spaceOf(want.VPC)
 	if err != nil {
 		return nil, err
+	}
+	if err := d.leaseLAN(s, want); err != nil {
+		return s, fmt.Errorf("nft table %s: %w", lanLeaseTable, err)
 	}
 	if err := s.apply(want, d.conntrack, look); err != nil {
 		return s, err

@@ -24,8 +24,8 @@ type Encryption struct {
 	Ready func(bool)
 }
 
-// wirePort returns the UDP port of WireGuard on a node, given that of its tunnels.
-func wirePort(tunnels uint16) uint16 {
+// WirePort returns the UDP port of WireGuard on a node, given that of its tunnels.
+func WirePort(tunnels uint16) uint16 {
 	if tunnels > 64535 {
 		return tunnels - 1000
 	}
@@ -166,7 +166,7 @@ func (d *Dataplane) applyWire(peers []wirePeer) error {
 	if err != nil {
 		return err
 	}
-	if err := d.leaseWire(wirePort(own.Port)); err != nil {
+	if err := d.leaseWire(WirePort(own.Port)); err != nil {
 		return err
 	}
 	link, err := findLink(d.transit.nl, d.wireName())
@@ -177,7 +177,7 @@ func (d *Dataplane) applyWire(peers []wirePeer) error {
 		return err
 	}
 	if d.wire == nil {
-		d.wire, err = d.openWire(key, wirePort(own.Port), link != nil)
+		d.wire, err = d.openWire(key, WirePort(own.Port), link != nil)
 	} else {
 		err = d.wire.client.ConfigureDevice(d.wire.name, wgtypes.Config{PrivateKey: &key})
 	}

@@ -30,8 +30,9 @@ const (
 
 // Ports are what connects a guest to the network.
 type Ports struct {
-	Taps   []string       `json:"taps,omitempty"`
-	Public []netip.Prefix `json:"public,omitempty"`
+	Taps    []string       `json:"taps,omitempty"`
+	Public  []netip.Prefix `json:"public,omitempty"`
+	Bridged []netip.Addr   `json:"bridged,omitempty"` // addresses on LANs
 }
 
 // Grant lets the traffic of ports pass until a time.
@@ -61,6 +62,13 @@ func (l *lease) notePorts(spaces []vpc.Space) {
 			p := all[t.Instance]
 			p.Taps = append(p.Taps, t.Name)
 			all[t.Instance] = p
+		}
+		for _, b := range s.Bridges {
+			for _, a := range b.Addresses {
+				p := all[owners[a]]
+				p.Bridged = append(p.Bridged, a)
+				all[owners[a]] = p
+			}
 		}
 		for _, p := range s.Public {
 			public(netip.PrefixFrom(p.Address, p.Address.BitLen()), p.Private)
@@ -106,7 +114,8 @@ func (d *Dataplane) LeaseGuests(node time.Time, grants []Grant) error {
 	d.lease.mu.Lock()
 	defer d.lease.mu.Unlock()
 	// The taps come first: the host must not pass traffic for longer before they are limited.
-	if err := d.inNamespaces(func(fw *firewall) error { return leaseTaps(fw, node, grants) }); err != nil {
+	taps := func(_ string, fw *firewall) error { return leaseTaps(fw, node, grants) }
+	if err := d.inNamespaces(guestLeaseTable, taps); err != nil {
 		return err
 	}
 	err := d.refreshLease(node, grants)
@@ -116,19 +125,24 @@ func (d *Dataplane) LeaseGuests(node time.Time, grants []Grant) error {
 			err = d.refreshLease(node, grants)
 		}
 	}
-	return err
+	return errors.Join(err, d.renewLANs(node, grants))
 }
 
 // UnleaseGuests removes the limits of single guests, after Lease has set one for all of them.
 func (d *Dataplane) UnleaseGuests() error {
-	return d.inNamespaces(func(fw *firewall) error { return fw.remove("inet") })
+	return d.inNamespaces(guestLeaseTable, func(_ string, fw *firewall) error { return fw.remove("inet") })
 }
 
-func (d *Dataplane) inNamespaces(fn func(*firewall) error) error {
+// inNamespaces calls fn for a table in the namespace of each VPC.
+func (d *Dataplane) inNamespaces(table string, fn func(name string, fw *firewall) error) error {
 	names, err := d.namespaces()
 	if err != nil {
 		return err
 	}
+	return inNamed(names, table, fn)
+}
+
+func inNamed(names []string, table string, fn func(name string, fw *firewall) error) error {
 	for _, name := range names {
 		ns, err := netns.GetFromPath(filepath.Join(runDir, name))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -137,12 +151,12 @@ func (d *Dataplane) inNamespaces(fn func(*firewall) error) error {
 		if err != nil {
 			return err
 		}
-		fw, err := openFirewall(ns, guestLeaseTable)
+		fw, err := openFirewall(ns, table)
 		if err == nil && isNamespace(ns) {
-			err = fn(fw)
+			err = fn(name, fw)
 		}
 		if err := errors.Join(err, ns.Close()); err != nil {
-			return fmt.Errorf("nft table %s in %s: %w", guestLeaseTable, name, err)
+			return fmt.Errorf("nft table %s in %s: %w", table, name, err)
 		}
 	}
 	return nil
@@ -154,12 +168,17 @@ func (d *Dataplane) refreshLease(node time.Time, grants []Grant) error {
 	if err != nil {
 		return err
 	}
+	return fw.fillLease(node, grants)
+}
+
+// fillLease replaces the timeouts in the tables that have leaseSets.
+func (f *firewall) fillLease(node time.Time, grants []Grant) error {
 	for _, family := range []nftables.TableFamily{nftables.TableFamilyINet, nftables.TableFamilyARP} {
-		if err := leaseSetsOf(&nftables.Table{Name: fw.table, Family: family}).fill(fw, node, grants); err != nil {
+		if err := leaseSetsOf(&nftables.Table{Name: f.table, Family: family}).fill(f, node, grants); err != nil {
 			return err
 		}
 	}
-	return fw.conn.Flush()
+	return f.conn.Flush()
 }
 
 // leaseSets are the sets with timeouts in one of the host's tables.
@@ -184,7 +203,7 @@ func (s leaseSets) fill(fw *firewall, node time.Time, grants []Grant) error {
 		if g.Until.After(last) {
 			last = g.Until
 		}
-		for _, p := range g.Public {
+		for _, p := range slices.Concat(g.Public, hosts(g.Bridged)) {
 			if p.IsSingleIP() && p.Addr().Is6() == (s.granted.Table.Family == nftables.TableFamilyINet) {
 				addresses = append(addresses, expiring(p.Addr().AsSlice(), g.Until)...)
 			}

@@ -71,7 +71,7 @@ const sixConf = "/proc/sys/net/ipv6/conf/"
 
 // openSix prepares the rules for IPv6, and returns what makes the host forward it, if it does not and if packets can leave it. A host that
 // forwards for the sake of VPCs alone stops when none needs it any more. Another cluster on the host that still does begins again by itself.
-func (d *Dataplane) openSix(fw *firewall, h *vpc.Host) (open func() error, err error) {
+func (d *Dataplane) openSix(h *vpc.Host, opened bool) (open func() error, err error) {
 	nothing := func() error { return nil }
 	for _, s := range d.spaces {
 		h.Six = h.Six || s.uplink != "" && needsSix(s.want)
@@ -82,13 +82,9 @@ func (d *Dataplane) openSix(fw *firewall, h *vpc.Host) (open func() error, err e
 			return nil, err
 		}
 	}
-	opened, err := fw.names(vpc.SixOpenedSet)
-	if err != nil {
-		return nil, err
-	}
 	if !leaves {
 		h.Answered, h.Ranges = slices.DeleteFunc(h.Answered, netip.Addr.Is6), nil
-		if len(opened) > 0 {
+		if opened {
 			err = d.forwardSix("0")
 		}
 		return nothing, err
@@ -97,7 +93,7 @@ func (d *Dataplane) openSix(fw *firewall, h *vpc.Host) (open func() error, err e
 	if err != nil {
 		return nil, err
 	}
-	if h.SixOpened = off || len(opened) > 0 || d.host.SixOpened; !off {
+	if h.SixOpened = off || opened; !off {
 		return nothing, nil
 	}
 	return func() error { return d.forwardSix("1") }, nil

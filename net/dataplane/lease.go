@@ -36,6 +36,9 @@ type lease struct {
 	until   time.Time  // when the last lease ends; zero: there is none
 	claimed []netip.Addr
 	ports   map[fsm.InstanceID]Ports
+
+	bridged  map[string]bool // the namespaces that need lanLeaseTable
+	searched bool            // bridged includes those of earlier daemons
 }
 
 // leaseElement is the one element of the set. Its value means nothing.
@@ -56,6 +59,11 @@ func (d *Dataplane) Lease(last time.Duration) error {
 	d.lease.mu.Lock()
 	defer d.lease.mu.Unlock()
 	d.lease.until = until
+	return errors.Join(d.renewHost(until), d.renewLANs(until, nil))
+}
+
+// renewHost renews the lease in the host's tables. The caller holds d.lease.mu.
+func (d *Dataplane) renewHost(until time.Time) error {
 	if d.lease.port == 0 { // there is no network yet, unless an earlier daemon has left one
 		if err := d.refreshLease(until, nil); !errors.Is(err, unix.ENOENT) {
 			return err
@@ -80,7 +88,7 @@ func (d *Dataplane) Unlease() error {
 		return err
 	}
 	d.lease.built, d.lease.until = nil, time.Time{}
-	return errors.Join(d.lease.fw.remove("inet"), d.lease.fw.remove("arp"))
+	return errors.Join(d.lease.fw.remove("inet"), d.lease.fw.remove("arp"), d.unleaseLANs())
 }
 
 const leaseTables = "hive-lease-"

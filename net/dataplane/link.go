@@ -81,6 +81,9 @@ func (s *space) applyLinks(want vpc.Space) error {
 	if err := s.applyPeers(want); err != nil {
 		return err
 	}
+	if err := s.applyLANs(want); err != nil {
+		return err
+	}
 	links, err := s.linksByName()
 	if err != nil {
 		return err
@@ -97,6 +100,7 @@ func (s *space) applyLinks(want vpc.Space) error {
 	if err := s.applyTables(want.Tables, links, netlink.FAMILY_V4); err != nil {
 		return err
 	}
+	s.announceOnLANs(want)
 	return s.applySix(want, links)
 }
 

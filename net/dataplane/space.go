@@ -45,6 +45,10 @@ type space struct {
 
 	arrivals *arrivals
 
+	mayClaim    bool                   // it may answer for further addresses on LANs; see leaseLAN
+	unannounced map[netip.Addr]int     // how many announcements are still due for addresses on LANs
+	offLAN      map[fsm.SubnetID]error // why bridged subnets are not connected
+
 	uplink string       // the host's end of the link to the host; "" without one
 	group  uint32       // of that end; see lease
 	want   vpc.Space    // the last applied state
@@ -68,6 +72,7 @@ func (d *Dataplane) openNamed(id fsm.VPCID, name string) (*space, error) {
 		return nil, err
 	}
 	s := &space{id: id, name: name, ns: ns, home: d.home, from: d.ns, bridge: d.bridge, arrivals: &d.arrivals, group: d.leaseGroup()}
+	s.unannounced = map[netip.Addr]int{}
 	if s.nl, err = openRtnetlink(ns); err != nil {
 		return nil, errors.Join(fmt.Errorf("netlink: %w", err), ns.Close())
 	}
@@ -116,6 +121,9 @@ func (s *space) apply(want vpc.Space, table vpc.Conntrack, look bool) error {
 	if err := s.applyFlows(want); err != nil {
 		return err
 	}
+	if !slices.Equal(s.want.Zone.Servers, want.Zone.Servers) { // a bridge has taken or returned an address
+		s.stopServers()
+	}
 	s.want, s.ports = want, portsOf(want.Six, links)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,10 +156,12 @@ func (s *space) zoneNow() vpc.Zone {
 // the tunnel's VNI and port are free when it returns. The caller holds d.mu.
 func (d *Dataplane) remove(s *space) error {
 	s.stopServers()
+	d.lease.forgetLAN(s.name)
 	links, err := s.nl.LinkList()
 	errs := []error{err}
 	for _, l := range links {
-		if name := l.Attrs().Name; name == vpc.TunnelName() || name == vpc.OutsideName() || strings.HasPrefix(name, vpc.PeerLinks()) || isTap(l) {
+		if name := l.Attrs().Name; name == vpc.TunnelName() || name == vpc.OutsideName() || strings.HasPrefix(name, vpc.PeerLinks()) ||
+			isTap(l) || isLANLink(name) {
 			if err := s.nl.LinkDel(l); err != nil && !errors.Is(err, unix.ENODEV) { // it can go with its other end
 				errs = append(errs, fmt.Errorf("remove link %s: %w", name, err))
 			}

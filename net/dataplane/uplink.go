@@ -221,19 +221,25 @@ func (d *Dataplane) applyHost(want vpc.State, whole bool) error {
 	}
 	slices.SortFunc(h.Members, netip.Addr.Compare)
 	h.Members = slices.Compact(h.Members)
+	own, err := d.ownForwarding(fw) // before the links are read, so that the next check sees a change in between
+	if err != nil {
+		return err
+	}
 	closed, err := d.notForwarding()
 	if err != nil {
 		return err
 	}
-	if h.Opened, err = fw.names("opened"); err != nil {
-		return err
-	}
-	h.Opened = slices.Concat(h.Opened, d.host.Opened, closed)
+	h.Off, h.Opened = own.off, slices.Concat(own.opened, closed)
 	slices.Sort(h.Opened)
 	h.Opened = slices.Compact(h.Opened)
-	openSix, err := d.openSix(fw, &h)
+	openSix, err := d.openSix(&h, own.sixOpened)
 	if err != nil {
 		return err
+	}
+	if len(h.Opened) > 0 || h.SixOpened {
+		if h.Bridges, err = d.hostBridges(); err != nil {
+			return err
+		}
 	}
 	answerSix, err := d.answerSix(fw, &h, want)
 	if err != nil {
@@ -271,7 +277,7 @@ func (d *Dataplane) leaveHost() error {
 	if err != nil {
 		return fmt.Errorf("nftables: %w", err)
 	}
-	opened, err := fw.names("opened")
+	own, err := d.ownForwarding(fw)
 	if err == nil {
 		err = errors.Join(d.stopAnswering(fw, nil), d.restoreSixLinks(fw))
 	}
@@ -283,13 +289,11 @@ func (d *Dataplane) leaveHost() error {
 		return fmt.Errorf("list links: %w", err)
 	}
 	if !slices.ContainsFunc(links, func(l netlink.Link) bool { return strings.HasPrefix(l.Attrs().Name, vpc.HostLinks) }) {
-		if err := d.forward(opened, "0"); err != nil {
+		if err := d.forward(own.opened, "0"); err != nil {
 			return err
 		}
 	}
-	if six, err := fw.names(vpc.SixOpenedSet); err != nil {
-		return err
-	} else if len(six) > 0 {
+	if own.sixOpened {
 		if err := d.forwardSix("0"); err != nil {
 			return err
 		}

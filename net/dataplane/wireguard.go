@@ -151,14 +151,14 @@ func (w *wire) setPeers(want []wirePeer) error {
 		x, ok := missing[p.PublicKey]
 		if !ok {
 			config.Peers = append(config.Peers, wgtypes.PeerConfig{PublicKey: p.PublicKey, Remove: true})
-		} else if len(p.AllowedIPs) == 1 && p.AllowedIPs[0].IP.Equal(x.ip.AsSlice()) && p.Endpoint != nil && p.Endpoint.Port == int(wirePort(x.port)) {
+		} else if len(p.AllowedIPs) == 1 && p.AllowedIPs[0].IP.Equal(x.ip.AsSlice()) && p.Endpoint != nil && p.Endpoint.Port == int(WirePort(x.port)) {
 			delete(missing, p.PublicKey)
 		}
 	}
 	for key, p := range missing {
 		config.Peers = append(config.Peers, wgtypes.PeerConfig{
 			PublicKey: key, ReplaceAllowedIPs: true, AllowedIPs: []net.IPNet{*ipNet(netip.PrefixFrom(p.ip, p.ip.BitLen()))},
-			Endpoint: net.UDPAddrFromAddrPort(netip.AddrPortFrom(p.ip, wirePort(p.port))),
+			Endpoint: net.UDPAddrFromAddrPort(netip.AddrPortFrom(p.ip, WirePort(p.port))),
 		})
 	}
 	if len(config.Peers) == 0 {

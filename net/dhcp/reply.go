@@ -51,7 +51,7 @@ func relayed(req *dhcpv4.DHCPv4) bool {
 // answerRequest sends an ACK if the guest asks for its own address and a NAK if it asks for another. It returns nil
 // if the guest has chosen another server.
 func answerRequest(req *dhcpv4.DHCPv4, l vpc.Lease) (*dhcpv4.DHCPv4, error) {
-	if server := req.ServerIdentifier(); server != nil && !server.Equal(l.Router.AsSlice()) {
+	if server := req.ServerIdentifier(); server != nil && !server.Equal(l.Server.AsSlice()) {
 		return nil, nil
 	}
 	asked := req.RequestedIPAddress()
@@ -63,14 +63,14 @@ func answerRequest(req *dhcpv4.DHCPv4, l vpc.Lease) (*dhcpv4.DHCPv4, error) {
 	}
 	return dhcpv4.NewReplyFromRequest(req,
 		dhcpv4.WithMessageType(dhcpv4.MessageTypeNak),
-		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(l.Router.AsSlice())),
+		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(l.Server.AsSlice())),
 		dhcpv4.WithBroadcast(true))
 }
 
 func reply(req *dhcpv4.DHCPv4, l vpc.Lease, kind dhcpv4.MessageType) (*dhcpv4.DHCPv4, error) {
 	mods := []dhcpv4.Modifier{
 		dhcpv4.WithMessageType(kind),
-		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(l.Router.AsSlice())),
+		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(l.Server.AsSlice())),
 		dhcpv4.WithOption(dhcpv4.OptSubnetMask(net.CIDRMask(l.Bits, 32))),
 		dhcpv4.WithOption(dhcpv4.OptRouter(l.Router.AsSlice())),
 		dhcpv4.WithOption(dhcpv4.OptHostName(l.Hostname)),

@@ -17,6 +17,7 @@ var mac = net.HardwareAddr{2, 0, 0, 0, 0, 1}
 func lease() vpc.Lease {
 	return vpc.Lease{
 		Link: "tap0", MAC: mac.String(), Address: netip.MustParseAddr("172.31.0.5"), Bits: 20,
+		Server: netip.MustParseAddr("172.31.0.1"),
 		Router: netip.MustParseAddr("172.31.0.1"), Resolvers: []netip.Addr{netip.MustParseAddr("172.31.0.2")}, Metadata: netip.MustParseAddr("169.254.169.254"),
 		Hostname: "ip-172-31-0-5", Domain: "eu-north-1.compute.internal", MTU: 1350,
 	}

@@ -94,7 +94,7 @@ func send(conn *net.UDPConn, resp *dhcpv4.DHCPv4, l vpc.Lease, link int) error {
 	if resp.MessageType() != dhcpv4.MessageTypeNak && !resp.IsBroadcast() {
 		to.IP = l.Address.AsSlice()
 	}
-	oob := unix.PktInfo4(&unix.Inet4Pktinfo{Ifindex: int32(link), Spec_dst: l.Router.As4()})
+	oob := unix.PktInfo4(&unix.Inet4Pktinfo{Ifindex: int32(link), Spec_dst: l.Server.As4()})
 	_, _, err := conn.WriteMsgUDP(resp.ToBytes(), oob, to)
 	return err
 }

@@ -29,6 +29,9 @@ func (s Space) write(b *strings.Builder) {
 	for _, p := range s.Peers {
 		fmt.Fprintf(b, "peer %s link %s mac %s to link %s mac %s\n", p.VPC, p.Link, p.MAC, p.FarLink, p.FarMAC)
 	}
+	for _, x := range s.Bridges {
+		fmt.Fprintf(b, "bridge %s of %s to %s for %s suspended %t\n", x.Name, x.Subnet, x.LAN, x.Addresses, x.Suspended)
+	}
 	if t := s.Tunnel; t != nil {
 		fmt.Fprintf(b, "tunnel vni %d local %s port %d mac %s\n", t.VNI, t.Local.IP, t.Local.Port, t.MAC)
 		for _, f := range t.Forwards {

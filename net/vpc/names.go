@@ -78,6 +78,7 @@ func NodeMAC(node fsm.NodeID) string {
 
 func (x *network) zone(region string) Zone {
 	z := Zone{Servers: []netip.Addr{resolver(x.cidr), dnsAddress}, Domain: Domain(region), CIDR: x.cidr, Hosted: x.hosted, API: []netip.Addr{apiAddress}, Services: x.services}
+	z.Servers = slices.DeleteFunc(z.Servers, x.onLAN)
 	for _, cidr := range x.sixSubnets {
 		z.Six = append(z.Six, cidr)
 	}

@@ -20,6 +20,7 @@ const (
 	InLink         Field = "iifname"
 	OutLink        Field = "oifname"
 	SourceMAC      Field = "ether saddr"
+	DestinationMAC Field = "ether daddr"
 	Source         Field = "ip saddr"
 	Destination    Field = "ip daddr"
 	SixSource      Field = "ip6 saddr"
@@ -31,9 +32,10 @@ const (
 	NoPorts        Field = "0"               // in the place of Ports
 	ARPMAC         Field = "arp saddr ether" // of the sender of a request or an answer
 	ARPAddress     Field = "arp saddr ip"
-	CTState        Field = "ct state"     // "established,related"
-	CTDirection    Field = "ct direction" // "0": from the end that has opened the connection
-	TypeOfService  Field = "ip tos"       // DSCP, and two bits for ECN
+	ARPOperation   Field = "arp operation" // "1": request
+	CTState        Field = "ct state"      // "established,related"
+	CTDirection    Field = "ct direction"  // "0": from the end that has opened the connection
+	TypeOfService  Field = "ip tos"        // DSCP, and two bits for ECN
 	TCPFlags       Field = "tcp flags"
 	ICMPType       Field = "icmp type"
 	ICMPCode       Field = "icmp code"
@@ -81,7 +83,7 @@ type Element struct {
 // Chain is a list of rules. Packets enter a chain with a hook directly, and one without a hook by a jump.
 type Chain struct {
 	Name     string
-	Hook     string // ingress, prerouting, input, forward, postrouting; "": none
+	Hook     string // ingress, prerouting, input, forward, output, postrouting; "": none
 	Device   string // the link of an ingress hook
 	NAT      bool   // it changes addresses
 	Priority int
@@ -110,6 +112,7 @@ type Verdict string
 const (
 	Accept Verdict = "accept"
 	Drop   Verdict = "drop"
+	Return Verdict = "return"
 	Lookup Verdict = "vmap"
 	// Masquerade gives a packet the address of the link by which it leaves.
 	Masquerade Verdict = "masquerade"
@@ -124,6 +127,8 @@ const (
 	WriteSource           Verdict = "write saddr"
 	WriteInnerDestination Verdict = "write inner daddr"
 	WriteInnerSource      Verdict = "write inner saddr"
+	// WriteARPAddress is like them for the sender of an ARP packet.
+	WriteARPAddress Verdict = "write arp saddr"
 	// Reset drops a TCP packet and answers it with a reset.
 	Reset Verdict = "reject with tcp reset"
 	// SetMark, followed by a number, marks the packet's connection. The next rule comes after it.
@@ -197,7 +202,8 @@ func rules(s Space, x *network) []Ruleset {
 	r.addIngress(s, x)
 	r.Chains = append(r.Chains, guardChain(x, passingRules), inputChain(), egressChain(x, four), forwardChain(s, x, four), publicChain(s, x), leavingChain(s, x))
 	r.addSix(s, x)
-	out := []Ruleset{arpRules(guests), r}
+	r.addBridgeGuards(s, x)
+	out := []Ruleset{arpRules(guests).withBridges(s), r}
 	for _, r := range out {
 		r.sort()
 	}
@@ -236,7 +242,7 @@ func guardChain(x *network, passing []Rule) Chain {
 		when(Accept, in(guestSet, InLink, SourceMAC, Source)),
 		when(Accept, is(InLink, tunnelLinks), in(remoteSet, Source)),
 		when(Accept, in(crossSet, InLink, Source)),
-	}, passing, x.eachCIDR(Drop, is(InLink, outsideLink), Source), []Rule{
+	}, passing, x.passBridges(four, InLink), x.eachCIDR(Drop, is(InLink, outsideLink), Source), []Rule{
 		when(Accept, is(InLink, outsideLink)),
 		when(Drop),
 	})}
@@ -269,7 +275,7 @@ func egressChain(x *network, f family) Chain {
 		when(Accept, is(InLink, tunnelLinks)),
 		when(Accept, is(InLink, outsideLink)),
 		when(Accept, is(InLink, peerLinks+"*")),
-	}, x.passFronted(f), []Rule{when(Lookup, in(f.prefix+egressMap, InLink))})}
+	}, x.passBridges(f, InLink), x.passFronted(f), []Rule{when(Lookup, in(f.prefix+egressMap, InLink))})}
 }
 
 // forwardChain judges what guests on this node receive.
@@ -291,5 +297,6 @@ func forwardChain(s Space, x *network, f family) Chain {
 		when(Drop, is(InLink, tunnelLinks), is(OutLink, tunnelLink)),
 		when(Accept, is(OutLink, tunnelLink)),
 		when(Accept, is(OutLink, peerLinks+"*")), // the namespace behind it decides
-	}, outsideRules(x, f), x.passVouched(f), []Rule{when(Lookup, in(f.prefix+ingressMap, OutLink))})}
+	}, x.passBridges(f, OutLink), outsideRules(x, f), x.passVouched(f),
+		[]Rule{when(Lookup, in(f.prefix+ingressMap, OutLink))})}
 }

@@ -14,6 +14,8 @@ type Ground struct {
 	Underlay  map[fsm.NodeID]Underlay
 	Floating  netip.Addr     // the floating address, if the cluster has one
 	Reachable []netip.Prefix // closed ranges that the operator has opened
+	// Host answers for the hosts on the path. Nil assumes that they let everything pass.
+	Host func(HostQuestion) HostAnswer
 }
 
 var (
@@ -76,7 +78,8 @@ func Trace(v *fsm.View, q fsm.TraceQuestion, on Ground) (fsm.Trace, error) {
 
 // finish gives the verdict.
 func (t *teller) finish(way []passage) {
-	t.trace.Passes = !slices.ContainsFunc(way, func(h passage) bool { return !h.passes() })
+	t.trace.Passes = !slices.ContainsFunc(way, func(h passage) bool { return !h.passes() }) &&
+		!slices.ContainsFunc(t.trace.Steps, func(s fsm.TraceStep) bool { return s.Stops != "" })
 }
 
 // reply returns the answer to a packet that has arrived.
@@ -84,6 +87,8 @@ func (a arrival) reply() packet {
 	p := packet{source: a.dest, dest: a.source, protocol: a.protocol, from: a.to, to: a.from, answer: true, in: lanLink}
 	if a.tap != nil {
 		p.in, p.mac = a.tap.Name, a.tap.MAC
+	} else if a.onLAN() {
+		p.in = a.out
 	}
 	return p
 }
@@ -100,6 +105,9 @@ func (x *spot) has(t Tap, a netip.Addr) bool {
 
 // begin returns the first spot of the way, or nil if the packet does not even leave its sender.
 func (t *teller) begin(from traceEnd, p packet) (*spot, packet) {
+	if t.fromLAN(from, t.to) {
+		return t.beginOnLAN(p)
+	}
 	if from.nic.ID == "" {
 		p.in = lanLink
 		node := t.answers(p.dest)
@@ -263,7 +271,8 @@ func (w *walk) joined(a, b fsm.VPCID) bool {
 
 // target returns the address to which the packet is sent. It is invalid if there is none.
 func (w *walk) target(from, to traceEnd) netip.Addr {
-	if to.nic.ID == "" || to.public || to.address.Is6() || from.nic.ID != "" && w.joined(from.nic.VPC, to.nic.VPC) {
+	if to.nic.ID == "" || to.public || to.address.Is6() || w.fromLAN(from, to) ||
+		from.nic.ID != "" && w.joined(from.nic.VPC, to.nic.VPC) {
 		return to.address
 	}
 	for _, x := range fsm.Addresses.By(w.v, fsm.ByInterface, string(to.nic.ID)) {

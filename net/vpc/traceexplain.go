@@ -33,7 +33,11 @@ func (t *teller) add(h passage, s fsm.TraceStep) {
 // tell adds the steps of a way.
 func (t *teller) tell(way []passage) {
 	var sender fsm.Interface // whose route table leads
+	var last passage
 	for _, h := range way {
+		t.crossesHost(last, h)
+		last = h
+		t.bridged(h, h.came.in, "receives it from")
 		t.led(h)
 		if n, ok := t.guest(h, h.came.in); ok {
 			sender = n
@@ -51,6 +55,8 @@ func (t *teller) tell(way []passage) {
 		}
 		if h.blocked() {
 			t.stopped(h, sender)
+		} else {
+			t.bridged(h, h.route.Link, "sends it to")
 		}
 	}
 }

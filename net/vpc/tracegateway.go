@@ -112,6 +112,8 @@ func (t *teller) stopped(h passage, sender fsm.Interface) {
 		return
 	case i >= 0 && h.rulings[i].hooked == arriveChain:
 		t.onlyOut(&s, h)
+	case i >= 0 && (h.rulings[i].hooked == bridgeInChain || h.rulings[i].hooked == bridgeOutChain):
+		t.notBridged(&s, h, h.rulings[i].hooked)
 	case h.at.vpc == "":
 		t.heldBack(&s, dest)
 	case i >= 0 && h.local:

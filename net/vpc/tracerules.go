@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"hive/fsm"
 )
 
 // An interpreter of the firewall for one packet. It reads the same rules as the kernel gets, so a trace cannot disagree with the data plane.
@@ -131,7 +133,7 @@ func (f firewall) follow(c Chain, p packet) (ruling, bool) {
 		case "goto":
 			return f.follow(f.chains[to], p)
 		case string(SetMark): // traces do not follow load balancers, whose rules alone read marks
-		case string(Count):
+		case string(Count), string(Return):
 			return ruling{}, false
 		default:
 			address, _ := netip.ParseAddr(last.Address) // only a map to addresses has one
@@ -185,6 +187,10 @@ func within(value, want string) bool {
 	first, last, ok := strings.Cut(want, "-")
 	if !ok {
 		return false
+	}
+	if a, err := netip.ParseAddr(value); err == nil {
+		r, err := fsm.ParseAddressRange(want)
+		return err == nil && r.Contains(a)
 	}
 	n, err := strconv.Atoi(value)
 	from, err1 := strconv.Atoi(first)

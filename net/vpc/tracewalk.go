@@ -293,7 +293,10 @@ type arrival struct {
 }
 
 // outside tells whether the packet has left the cluster.
-func (a arrival) outside() bool { return a.at != nil && a.at.vpc == "" }
+func (a arrival) outside() bool { return a.at != nil && (a.at.vpc == "" || a.onLAN()) }
+
+// onLAN tells whether it has left to the LAN of a bridged subnet.
+func (a arrival) onLAN() bool { return strings.HasPrefix(a.out, BridgeLinks) }
 
 // send lets a packet go on from a spot until it arrives or is stopped. arrival.at is nil if it was stopped.
 func (w *walk) send(at *spot, p packet) (way []passage, end arrival) {
@@ -303,7 +306,7 @@ func (w *walk) send(at *spot, p packet) (way []passage, end arrival) {
 		if h.blocked() {
 			return way, arrival{}
 		}
-		if h.local {
+		if h.local || strings.HasPrefix(h.route.Link, BridgeLinks) {
 			return way, arrival{at: at, packet: h.went}
 		}
 		for i, t := range at.Taps {

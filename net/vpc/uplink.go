@@ -81,7 +81,6 @@ const (
 	// AnsweredSet has the public addresses that the host answers for. After a restart it tells which ones these were.
 	AnsweredSet = "answered"
 	memberSet   = "members"
-	openedSet   = "opened"
 	// HostLinks begins the names of the host's ends.
 	HostLinks = "hive-out"
 )
@@ -97,6 +96,9 @@ type Host struct {
 
 	Reachable []netip.Prefix // closed ranges that the operator has opened
 
+	Off     []string            // "ipv4", "ipv6": the host's own switch for forwarding is off
+	Bridges map[string][]string // the host's Linux bridges, each with the host's own MACs on it
+
 	Six       bool // a VPC sends IPv6 packets out
 	SixOpened bool // the host forwards IPv6 only for the sake of VPCs
 	// SixRouters and SixProxies are links; see SixRoutersSet.
@@ -106,7 +108,7 @@ type Host struct {
 // HostRules returns the firewall of the host's ends. It judges only packets that come from a VPC or go to one, and those that the host
 // would not have forwarded without VPCs.
 func HostRules(h Host) Ruleset {
-	uplinks, members, opened := Set{Name: uplinkSet, Key: []Field{InLink}}, Set{Name: memberSet, Key: []Field{Destination}}, Set{Name: openedSet, Key: []Field{InLink}}
+	uplinks, members, opened := Set{Name: uplinkSet, Key: []Field{InLink}}, Set{Name: memberSet, Key: []Field{Destination}}, Set{Name: OpenedSet, Key: []Field{InLink}}
 	for _, name := range h.Uplinks {
 		uplinks.Elements = append(uplinks.Elements, Element{Key: []string{name}})
 	}
@@ -145,7 +147,7 @@ func HostRules(h Host) Ruleset {
 		when(Accept, from),
 		when(Accept, is(InLink, HostLinks+"*")), // of another cluster on this host
 		when(Accept, is(OutLink, HostLinks+"*")),
-		when(Drop, is(Version, "ipv4"), in(openedSet, InLink)),
+		when(Drop, is(Version, "ipv4"), in(OpenedSet, InLink)),
 	)
 	for _, s := range []*Set{&uplinks, &members, &opened, &public, &answered} {
 		slices.SortFunc(s.Elements, func(a, b Element) int { return slices.Compare(a.Key, b.Key) })
@@ -161,5 +163,6 @@ func HostRules(h Host) Ruleset {
 	if h.Six {
 		out.addHostSix(h)
 	}
+	out.addHostForwarding(h)
 	return out
 }

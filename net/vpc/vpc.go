@@ -42,6 +42,7 @@ type Space struct {
 	Addresses  []netip.Addr // the namespace's own addresses: routers, DNS, metadata, the AWS API
 	Taps       []Tap
 	Peers      []Peer
+	Bridges    []Bridge
 	Tunnel     *Tunnel // nil while the node's own endpoint is unknown
 	Outside    bool    // it has a link to the host
 	Public     []Public
@@ -108,6 +109,7 @@ type Lease struct {
 	Address   netip.Addr
 	Bits      int // length of the subnet's prefix
 	Router    netip.Addr
+	Server    netip.Addr   // of DHCP: the router, except in a bridged subnet
 	Resolvers []netip.Addr // name servers
 	Clocks    []netip.Addr // NTP servers
 	Metadata  netip.Addr
@@ -203,6 +205,9 @@ type network struct {
 	dhcp        *fsm.DHCPOptions // nil: the cluster's own options
 	hosted      []Hosted
 
+	bridged []fsm.Subnet // those that have a bridge
+	nodes   []netip.Addr // their cluster addresses, in order
+
 	peerings  []peering
 	crossings []crossing
 	far       []farPort      // ordered by address
@@ -279,6 +284,9 @@ func readNetwork(v *fsm.View, x fsm.VPC, cidr netip.Prefix) *network {
 	for id, s := range fsm.Subnets.By(v, fsm.ByVPC, string(x.ID)) {
 		if cidr, err := netip.ParsePrefix(s.CIDR); err == nil {
 			out.subnets[id] = cidr
+			if s.Bridge != nil {
+				out.bridged = append(out.bridged, s)
+			}
 		}
 	}
 	for _, n := range fsm.Interfaces.By(v, fsm.ByVPC, string(x.ID)) {
@@ -358,7 +366,9 @@ func (x *network) space(node fsm.NodeID, f facts, underlay map[fsm.NodeID]Underl
 	s.Addresses = append(s.Addresses, metadataAddress, timeAddress, apiAddress)
 	s.Addresses = append(s.Addresses, s.Zone.Servers...)
 	for _, cidr := range x.subnets {
-		s.Addresses = append(s.Addresses, router(cidr))
+		if !x.onLAN(router(cidr)) {
+			s.Addresses = append(s.Addresses, router(cidr))
+		}
 	}
 	for _, e := range x.endpoints {
 		if e.address.IsValid() && !e.balances {
@@ -378,7 +388,7 @@ func (x *network) space(node fsm.NodeID, f facts, underlay map[fsm.NodeID]Underl
 	for _, p := range x.ports {
 		switch far, ok := underlay[p.instance.Node]; {
 		case p.on(node):
-			s.addLocal(p, x.subnets[p.Subnet], f.region, x.dhcp)
+			s.addLocal(p, x, f.region)
 		case p.instance.Runs() && ok && s.Tunnel != nil:
 			s.addRemote(p, far)
 		}
@@ -405,26 +415,28 @@ func (x *network) space(node fsm.NodeID, f facts, underlay map[fsm.NodeID]Underl
 			s.Six.Public = nil
 		}
 	}
+	s.addBridges(x, f)
 	s.Rules = rules(s, x)
 	return s
 }
 
-func (s *Space) addLocal(p port, subnet netip.Prefix, region string, options *fsm.DHCPOptions) {
+func (s *Space) addLocal(p port, x *network, region string) {
+	gateway, server := x.gatewayOf(p.Subnet)
 	link := TapName(p.ID)
 	s.Taps = append(s.Taps, Tap{Name: link, Interface: p.ID, Device: p.Device, Instance: p.Instance, Address: p.address, Secondary: p.secondary, MAC: p.MAC})
 	for _, a := range p.addresses() {
-		s.Routes = append(s.Routes, Route{To: host(a), Link: link, Source: router(subnet)})
+		s.Routes = append(s.Routes, Route{To: host(a), Link: link, Source: server})
 		s.Neighbours = append(s.Neighbours, Neighbour{Address: a, MAC: p.MAC, Link: link})
 	}
 	lease := Lease{
-		Link: link, MAC: p.MAC, Address: p.address, Bits: subnet.Bits(), Router: router(subnet),
-		Resolvers: []netip.Addr{resolver(s.CIDR)}, Metadata: metadataAddress,
+		Link: link, MAC: p.MAC, Address: p.address, Bits: x.subnets[p.Subnet].Bits(), Router: gateway, Server: server,
+		Resolvers: []netip.Addr{s.Zone.Servers[0]}, Metadata: metadataAddress,
 		Hostname: HostName(p.address), Domain: Domain(region), MTU: s.MTU,
 	}
 	if p.ID == p.instance.Interface {
 		lease.Hostname = p.instance.HostLabel()
 	}
-	s.Leases = append(s.Leases, lease.with(options))
+	s.Leases = append(s.Leases, lease.with(x.dhcp))
 }
 
 func (s *Space) addRemote(p port, far Underlay) {
