@@ -30,6 +30,10 @@ func (n *Node) traceFor(ctx context.Context, c *principal.Caller, from, to, port
 	}
 	err = n.control.View(func(v *fsm.View) error {
 		for i, s := range out.Steps {
+			if s.Kind == fsm.StepHost { // the host's configuration is for operators
+				out.Steps[i].Change = ""
+				out.Steps[i].Text = "The result depends on the host's network. An operator can run hive network trace for details."
+			}
 			if x, ok := fsm.VPCs.Get(v, s.VPC); ok && string(x.Account) != c.Account {
 				out.Steps[i] = fsm.TraceStep{Kind: fsm.StepOutside, Back: s.Back, Stops: s.Stops, Text: "The result depends on a network in another account."}
 			}

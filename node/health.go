@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -47,6 +48,7 @@ func (d *daemon) ownHealth() admin.NodeHealth {
 	out.Troubles = append(out.Troubles, d.monitor.Troubles()...)
 	out.Troubles = append(out.Troubles, d.lease.Troubles()...)
 	d.addEndpointHealth(&out)
+	out.Troubles = append(out.Troubles, d.bridgeTroubles()...)
 	out.BGP = d.bgpSessions()
 	for _, s := range out.BGP {
 		if !s.Up && d.clock.Now().Sub(s.Since) > bgpPatience {
@@ -82,6 +84,19 @@ func (n *Node) encryptionTroubles() (out []admin.Trouble) {
 		if m, ok := n.gossip.Member(id); ok && slices.Contains(m.Meta.Caps, cluster.CapVPC) && n.alive(id) {
 			out = append(out, admin.Trouble{Kind: admin.TroubleBare, Peer: id})
 		}
+	}
+	return out
+}
+
+// bridgeTroubles lists the bridged subnets that this node cannot connect to their LANs.
+func (n *Node) bridgeTroubles() (out []admin.Trouble) {
+	network := n.guests.network.Load()
+	if network == nil {
+		return nil
+	}
+	problems := network.BridgeProblems()
+	for _, id := range slices.Sorted(maps.Keys(problems)) {
+		out = append(out, admin.Trouble{Kind: admin.TroubleBridge, Resource: string(id), Cause: problems[id].Error()})
 	}
 	return out
 }

@@ -133,9 +133,3 @@ func (n *Node) underlay() map[fsm.NodeID]vpc.Underlay {
 	}
 	return out
 }
-
-// trace says why a packet passes the networks of the cluster, or where it stops.
-func (n *Node) trace(v *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error) {
-	t := n.tuning.Load()
-	return vpc.Trace(v, q, vpc.Ground{Underlay: n.underlay(), Reachable: t.Reachable, Floating: t.EndpointAddress})
-}

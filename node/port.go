@@ -86,6 +86,7 @@ func (d *daemon) peerHandler() http.Handler {
 	mux.Handle("/points/", d.points)
 	mux.HandleFunc("GET /digest/{group}", d.serveDigest)
 	mux.HandleFunc("GET /health", d.serveHealth)
+	mux.HandleFunc("POST "+traceHostPath, d.serveTraceHost)
 	mux.HandleFunc("POST /observe/{what}", d.serveObserve)
 	d.monitor.Register(mux)
 	d.timesync.Register(mux)

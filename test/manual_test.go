@@ -333,8 +333,17 @@ func (r *reader) network() {
 	must(r.t, err)
 	must(r.t, os.WriteFile(r.dir+"/router.key", []byte("secret"), 0o600))
 	there := []string{"hive ", "HIVE_DIR=" + r.node(5) + " hive "}
+	create := func(command, id string, changes ...string) string {
+		cli := "HIVE_DIR=" + r.node(5) + " hive aws --output text --query " + id + " ec2"
+		return strings.TrimSpace(r.run(command, append(changes, "aws ec2", cli)...))
+	}
+	vpc := create("aws ec2 create-vpc --cidr-block 192.168.1.0/24", "Vpc.VpcId")
+	subnet := create("aws ec2 create-subnet --vpc-id vpc-… --cidr-block 192.168.1.0/24 "+
+		"--availability-zone ap-southeast-2a", "Subnet.SubnetId", "vpc-…", vpc)
 	for _, command := range slices.Sorted(maps.Keys(r.todo)) { // add, list, remove
-		if strings.HasPrefix(command, "hive network ") {
+		if strings.HasPrefix(command, "hive network bridge ") && strings.Contains(command, "subnet-…") {
+			r.run(command, append(there, "subnet-…", subnet)...)
+		} else if strings.HasPrefix(command, "hive network ") {
 			r.run(command, there...)
 		}
 	}

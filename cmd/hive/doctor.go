@@ -97,6 +97,7 @@ func runDoctor(c *cli.Context, dir, bind string) error {
 	}
 	found := doctor.Examine(c.Context, host, func(step string) { bar.show(0, "checking %s", step) })
 	found = append(found, p.ports()...)
+	found = append(found, doctor.Firewall(c.Context, nodedir.Dir(p.dir), p.cfg)...)
 	found = append(found, p.secrets()...)
 	if p.daemon != 0 {
 		found = append(found, p.askDaemon(c)...)
@@ -123,7 +124,7 @@ func runDoctor(c *cli.Context, dir, bind string) error {
 func showFindings(w io.Writer, found []doctor.Finding) {
 	for _, f := range found {
 		row(w, f.Grade, f.Check, f.What)
-		for _, more := range []string{f.Costs, f.Do} {
+		for _, more := range append([]string{f.Costs, f.Do}, f.Commands...) {
 			if more != "" {
 				row(w, "", "", more)
 			}

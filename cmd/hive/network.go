@@ -17,11 +17,12 @@ const poolsPath = "/v1/network/pools"
 
 func networkCommand() *cli.Command {
 	return &cli.Command{
-		Name: "network", Category: categoryNetwork, Usage: "manage public IP addresses and BGP, and analyze reachability",
+		Name: "network", Category: categoryNetwork,
+		Usage: "manage public IP addresses, BGP and bridges, and analyze reachability",
 		Subcommands: []*cli.Command{{
 			Name: "pool", Usage: "manage public IP address pools",
 			Subcommands: []*cli.Command{poolAddCommand(), poolListCommand(), poolRemoveCommand()},
-		}, bgpCommand(), traceCommand()},
+		}, bgpCommand(), bridgeCommand(), traceCommand()},
 	}
 }
 

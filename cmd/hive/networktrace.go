@@ -18,7 +18,7 @@ func traceCommand() *cli.Command {
 		Name: "trace", Usage: "analyze reachability between a source and a destination", ArgsUsage: "SRC DST PORT",
 		Description: `SRC and DST are instances, network interfaces, IP addresses or "internet". PORT is a TCP port, a
 UDP port such as 53/udp, or icmp. No packets are sent: the result is computed from the rules and
-routes in effect.
+routes in effect, including the firewall rules of other programs on the hosts.
 
 Examples:
   hive network trace i-0123456789abcdef0 i-0fedcba9876543210 5432
@@ -46,6 +46,9 @@ func printTrace(w io.Writer, x fsm.Trace, from, to string) {
 		what = fmt.Sprintf("%s %d", x.Protocol, x.Port)
 	}
 	verb, lost := "reaches", ""
+	if slices.ContainsFunc(x.Steps, func(s fsm.TraceStep) bool { return s.Kind == fsm.StepHost }) {
+		verb = "may reach" // a host has a step only if it blocks the packet or the outcome there is unknown
+	}
 	if first := slices.IndexFunc(x.Steps, func(s fsm.TraceStep) bool { return s.Stops != "" }); first >= 0 {
 		if verb = "does not reach"; x.Steps[first].Back {
 			verb, lost = "reaches", ", but the reply is blocked"

@@ -56,6 +56,9 @@ const (
 	TroubleQuarantine = "quarantine"   // a worker panicked on Resource and skips it; the node has Total of these
 	TroublePanic      = "worker-panic" // Worker has panicked Count times, last at Since
 
+	// TroubleBridge says that the bridged subnet in Resource is not connected to its LAN.
+	TroubleBridge = "bridge"
+
 	// TroubleLease says that the node cannot renew its lease. Instances are fenced, of Total on the node.
 	TroubleLease = "lease"
 

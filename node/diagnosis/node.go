@@ -153,6 +153,10 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 		d.add(fmt.Sprintf("%s has no BGP session with %s.", node, t.Cause),
 			"The router may have no route to the public IP addresses of the node's instances.",
 			"Check that the router has the node as a neighbor with matching ASNs and password, and allows TCP port 179.")
+	case admin.TroubleBridge:
+		d.add(fmt.Sprintf("%s cannot connect %s to its LAN: %s.", node, t.Resource, t.Cause),
+			"The subnet's instances on this node are cut off from the LAN. Traffic within the VPC is not affected.",
+			"Fix the interface on that host, or select another one with `hive network bridge add`.")
 	case admin.TroubleReplica:
 		d.add(fmt.Sprintf("Replication from %s has been stalled%s.", t.Cause, d.since(t)),
 			"The destination is not receiving new objects. They remain queued and will be replicated later.",

@@ -31,6 +31,8 @@ type Finding struct {
 	What  string `json:"what"`
 	Costs string `json:"costs,omitempty"`
 	Do    string `json:"do,omitempty"`
+	// Commands carry out Do in a root shell.
+	Commands []string `json:"commands,omitempty"`
 }
 
 // Host is what the checks need to know.

@@ -31,11 +31,7 @@ func (o *Operator) BGPPeers(ctx context.Context) ([]admin.BGPPeer, error) {
 		for _, x := range fsm.BGPPeers.Scan(v, "") {
 			out = append(out, toldPeer(x))
 		}
-		for id := range fsm.Members.Scan(v, "") {
-			if o.cfg.Nodes.Alive(id) {
-				nodes = append(nodes, id)
-			}
-		}
+		nodes = o.liveMembers(v)
 		return nil
 	}); err != nil || len(out) == 0 {
 		return out, err

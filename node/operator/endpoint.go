@@ -46,12 +46,18 @@ func (o *Operator) checkEndpoint(ctx context.Context, values []admin.Setting) er
 	return o.cfg.CheckFloating(t.EndpointAddress)
 }
 
-// checkUnassigned refuses the address of a pool or a member, which may not be answering at the moment.
+// checkUnassigned refuses the address of a pool, a bridge or a member, which may not be answering at the moment.
 func checkUnassigned(v *fsm.View, a netip.Addr) error {
 	for _, p := range fsm.AddressPools.Scan(v, "") {
 		if a.IsValid() && p.Contains(a) {
 			return fmt.Errorf("%w: floating address: %s is in the address pool %s: choose an address outside of it",
 				cluster.ErrBadInput, a, p.Range)
+		}
+	}
+	for id, subnet := range fsm.BridgedSubnets(v) {
+		if !subnet.LeftToLAN(a) {
+			return fmt.Errorf("%w: floating address: %s is in the range of the bridged subnet %s: choose another address",
+				cluster.ErrBadInput, a, id)
 		}
 	}
 	for id, m := range fsm.Members.Scan(v, "") {

@@ -60,6 +60,15 @@ func (o *Operator) nodesHealth(ctx context.Context, self fsm.NodeID, members []a
 	return o.healthOf(ctx, ask)
 }
 
+func (o *Operator) liveMembers(v *fsm.View) (nodes []fsm.NodeID) {
+	for id := range fsm.Members.Scan(v, "") {
+		if o.cfg.Nodes.Alive(id) {
+			nodes = append(nodes, id)
+		}
+	}
+	return nodes
+}
+
 func (o *Operator) healthOf(ctx context.Context, nodes []fsm.NodeID) []admin.NodeHealth {
 	ctx, cancel := context.WithTimeout(ctx, 2*statusPatience) // twice, because each node waits for its own disk first
 	defer cancel()

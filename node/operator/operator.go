@@ -137,7 +137,7 @@ type Config struct {
 	// Dial opens a connection to a port of a running instance.
 	Dial func(ctx context.Context, i fsm.Instance, port int) (net.Conn, error)
 	// Trace says why a packet passes the networks of the cluster, or where it stops.
-	Trace       func(v *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error)
+	Trace       func(ctx context.Context, q fsm.TraceQuestion) (fsm.Trace, error)
 	Replication Replication
 	Instruments Instruments
 	// VolumeLogs counts the volumes whose logs are not where they should be; nil if there are none. The function may be nil.

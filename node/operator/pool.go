@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 
 	"hive/fsm"
 	"hive/node/admin"
-	"hive/node/cluster"
 )
 
 // AddressPools returns the ranges of public addresses.
@@ -77,6 +75,16 @@ func (p pool) overlaps(other pool) bool {
 	return other.four.Contains(p.four.First) || p.four.Contains(other.four.First)
 }
 
+// checkPools refuses addresses that are in an existing pool.
+func (p pool) checkPools(v *fsm.View) error {
+	for _, x := range fsm.AddressPools.Scan(v, "") {
+		if other, err := parsePool(x.Range); err != nil || other.overlaps(p) {
+			return errors.Join(err, fmt.Errorf("%s overlaps with the pool %s", p, x.Range))
+		}
+	}
+	return nil
+}
+
 // used returns what accounts and instances have of the pool.
 func (p pool) used(v *fsm.View) (out []string) {
 	if p.six.IsValid() {
@@ -121,24 +129,13 @@ func (o *Operator) AddAddressPool(ctx context.Context, in admin.AddressPool) (ad
 			"add the prefix without --node")
 	}
 	err = o.changePool(ctx, "AddAddressPool", made, func(d *fsm.Draft) error {
-		for _, p := range fsm.AddressPools.Scan(d.View(), "") {
-			if other, err := parsePool(p.Range); err != nil || other.overlaps(r) {
-				return errors.Join(err, fmt.Errorf("%s overlaps with the pool %s", made.Range, p.Range))
-			}
-		}
 		if zones := fsm.Zones(d.View()); in.Zone != "" && !slices.Contains(zones, in.Zone) {
 			return fmt.Errorf("zone %q has no nodes: expected one of %s", in.Zone, strings.Join(zones, ", "))
 		}
 		if err := o.checkPlace(d.View(), made); err != nil {
 			return err
 		}
-		c, _ := fsm.TheCluster(d.View())
-		settings, err := cluster.VerifyBundle(c.Settings.Bundle, c.SigningKey)
-		if err != nil {
-			return err
-		}
-		own, err := nodeAddresses(d.View())
-		if err := cmp.Or(err, r.checkOutside(settings.Tuning.EndpointAddress, own)); err != nil {
+		if err := r.checkUnused(d, ""); err != nil {
 			return err
 		}
 		fsm.AddressPools.Save(d, made.Range, made)

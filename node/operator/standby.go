@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"hive/fsm"
 	"hive/node/admin"
@@ -63,6 +64,7 @@ func restoredStatus(v *fsm.View, c fsm.Cluster) (*admin.Restored, error) {
 		}
 	}
 	hold("public addresses", fsm.AddressPools.Count(v) > 0)
+	hold("bridged subnets", len(maps.Collect(fsm.BridgedSubnets(v))) > 0)
 	hold("BGP sessions", fsm.BGPPeers.Count(v) > 0)
 	hold("replication to other clusters", fsm.ReplicationTargets.Count(v) > 0)
 	hold("notifications", fsm.NotificationTargets.Count(v) > 0)

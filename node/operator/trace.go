@@ -18,10 +18,7 @@ func (o *Operator) TraceNetwork(ctx context.Context, from, to, port string) (out
 	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
 		return out, err
 	}
-	return out, o.cfg.Control.View(func(v *fsm.View) (err error) {
-		out, err = o.cfg.Trace(v, q)
-		return err
-	})
+	return o.cfg.Trace(ctx, q)
 }
 
 func tracedPort(text string) (protocol string, port uint16, err error) {

@@ -164,6 +164,13 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		"DELETE /v1/network/bgp": func(r *http.Request) (any, error) {
 			return struct{}{}, d.RemoveBGPPeer(r.Context(), r.URL.Query().Get("address"))
 		},
+		"GET /v1/network/bridges": func(r *http.Request) (any, error) { return d.Bridges(r.Context()) },
+		"PUT /v1/network/bridges": withBody(func(r *http.Request, in admin.Bridge) (any, error) {
+			return d.SetBridge(r.Context(), in)
+		}),
+		"DELETE /v1/network/bridges": func(r *http.Request) (any, error) {
+			return struct{}{}, d.RemoveBridge(r.Context(), fsm.SubnetID(r.URL.Query().Get("subnet")))
+		},
 		"GET /v1/network/trace": func(r *http.Request) (any, error) {
 			in := r.URL.Query()
 			return d.TraceNetwork(r.Context(), in.Get("from"), in.Get("to"), in.Get("port"))

@@ -94,7 +94,7 @@ func New(t testing.TB) *Cluster {
 		},
 		ProbeSSO: sso.Probe, SSORedirect: func() string { return "https://cloud.test:9443/sign-in" },
 		Replication: replication{},
-		Trace: func(_ *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error) { // tells what it was asked
+		Trace: func(_ context.Context, q fsm.TraceQuestion) (fsm.Trace, error) { // tells what it was asked
 			return fsm.Trace{From: fsm.TraceEnd{Address: q.From}, To: fsm.TraceEnd{Address: q.To}, Protocol: q.Protocol, Port: q.Port}, nil
 		},
 		Dial: func(_ context.Context, i fsm.Instance, port int) (net.Conn, error) {
