@@ -160,8 +160,8 @@ func (d *Dataplane) remove(s *space) error {
 	links, err := s.nl.LinkList()
 	errs := []error{err}
 	for _, l := range links {
-		if name := l.Attrs().Name; name == vpc.TunnelName() || name == vpc.OutsideName() || strings.HasPrefix(name, vpc.PeerLinks()) ||
-			isTap(l) || isLANLink(name) {
+		if name := l.Attrs().Name; name == vpc.TunnelName() || name == vpc.OutsideName() ||
+			strings.HasPrefix(name, vpc.PeerLinks()) || isTap(l) || isLANLink(name) {
 			if err := s.nl.LinkDel(l); err != nil && !errors.Is(err, unix.ENODEV) { // it can go with its other end
 				errs = append(errs, fmt.Errorf("remove link %s: %w", name, err))
 			}

@@ -34,8 +34,8 @@ var ErrNoRoute = errors.New("no route")
 // Route returns the interface and the source address with which the host reaches an address.
 func Route(to netip.Addr) (Link, netip.Addr, error) {
 	routes, err := netlink.RouteGet(to.AsSlice())
-	unreachable := []error{unix.ENETUNREACH, unix.EHOSTUNREACH, unix.EOPNOTSUPP} // the last without IPv6
-	if slices.ContainsFunc(unreachable, func(e error) bool { return errors.Is(err, e) }) || err == nil && len(routes) == 0 {
+	noIPv6 := errors.Is(err, unix.EOPNOTSUPP)
+	if noIPv6 || errors.Is(err, unix.ENETUNREACH) || errors.Is(err, unix.EHOSTUNREACH) || err == nil && len(routes) == 0 {
 		return Link{}, netip.Addr{}, fmt.Errorf("%w to %s", ErrNoRoute, to)
 	}
 	var l netlink.Link
