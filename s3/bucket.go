@@ -131,10 +131,11 @@ func (s *Service) checkLocation(constraint string) error {
 	if asked == "EU" {
 		asked = "eu-west-1"
 	}
+	isDefault := asked == "" || asked == oldRegion || asked == "aws-global" // the last from an aws CLI without a region
 	switch {
 	case s.cfg.Region == oldRegion && asked == "", s.cfg.Region != oldRegion && asked == s.cfg.Region:
 		return nil
-	case (asked == "" || asked == oldRegion) && s.cfg.AcceptUSEast1 != nil && s.cfg.AcceptUSEast1():
+	case isDefault && s.cfg.AcceptUSEast1 != nil && s.cfg.AcceptUSEast1():
 		return nil
 	case asked == "":
 		return illegalLocation.with()
