@@ -49,7 +49,7 @@ func TestWhatAQuotaDoesNotAllowIsRefusedInEC2sWords(t *testing.T) {
 
 func TestSnapshotStorageHasAQuota(t *testing.T) {
 	r, ctx := newRig(t), t.Context()
-	r.Must(&fsm.SetQuota{Account: ec2test.AliceID, Name: fsm.QuotaSnapshotGiB, Limit: 3})
+	r.Must(&fsm.RaiseLevel{Level: 3}, &fsm.SetQuota{Account: ec2test.AliceID, Name: fsm.QuotaSnapshotGiB, Limit: 3})
 	volume, err := r.Client.CreateVolume(ctx,
 		&sdk.CreateVolumeInput{AvailabilityZone: str("us-test-1a"), Size: aws.Int32(2)})
 	ec2test.WantCode(t, err, "")
