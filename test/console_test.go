@@ -71,6 +71,10 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 			if flow == "cluster" {
 				cmd.Env = append(cmd.Env, "HIVE_SPARE_NODE="+addSpare(t, c), "HIVE_BACKUPS="+backups)
 			}
+			if flow == "images" {
+				disk, mirror := useEmptyImageMirror(t, c.Nodes[0])
+				cmd.Env = append(cmd.Env, "HIVE_DISK="+disk, "HIVE_MIRROR="+mirror)
+			}
 			out, err := unawareOfNetworks(cmd)
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)

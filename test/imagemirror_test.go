@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"hive/test/rig"
 )
 
 // Paths of images on a mirror.
@@ -34,6 +36,17 @@ func serveImageMirror(t *testing.T, l net.Listener, disk string) string {
 	server.Start()
 	t.Cleanup(server.Close)
 	return server.URL
+}
+
+// useEmptyImageMirror sets images.mirror to a mirror of a QCOW2 disk without an operating system.
+func useEmptyImageMirror(t *testing.T, n *rig.Node) (disk, mirror string) {
+	t.Helper()
+	dir := t.TempDir()
+	writeFile(t, dir+"/raw", emptyDisk())
+	sh(t, dir, "qemu-img convert -f raw -O qcow2 raw disk")
+	mirror = serveImageMirror(t, nil, dir+"/disk")
+	must(t, second(hive(t, "cluster", "settings", "images.mirror="+mirror, "--hive-dir", n.Dir)))
+	return dir + "/disk", mirror
 }
 
 // fillImageMirror writes the images and their checksum files, each in its publisher's format.

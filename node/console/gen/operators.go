@@ -16,6 +16,7 @@ var operators = []any{
 	admin.Status{}, diagnosis.Problem{}, admin.Instance{}, admin.Observed{}, admin.Placement{}, admin.Drain{}, admin.Token{}, admin.NewToken{},
 	admin.Account{}, admin.RootKey{}, admin.Settings{}, admin.BackupPlan{}, admin.Key{}, admin.Effect{}, admin.Progress{}, admin.Program{},
 	admin.NodeDisk{}, admin.AddressPool{}, admin.ImageAlias{}, fsm.Trace{},
+	admin.CatalogImage{}, admin.ImagePull{},
 }
 
 // plainTypes writes an interface for each Go type that the given ones need.

@@ -1,6 +1,7 @@
 export { access } from './access';
 export { cluster, maintenance, pools } from './cluster';
 export { words } from './common';
+export { images } from './images';
 export { instances } from './instances';
 export { networks } from './networks';
 export { objects } from './objects';
