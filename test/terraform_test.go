@@ -27,6 +27,19 @@ func TestTerraformCompute(t *testing.T) {
 	terraformedInstances(t, "compute.tf", "round=1", "round=2")
 }
 
+// TestTerraformImages looks images up by their publishers' identities, and configures their roots as /dev/xvda.
+func TestTerraformImages(t *testing.T) {
+	l := newLab(t, 3)
+	n := l.Nodes[0]
+	disk, _ := useEmptyImageMirror(t, n)
+	for _, name := range []string{"debian:12", "ubuntu:24.04"} {
+		must(t, second(hive(t, "image", "pull", name, "--arch", "x86_64", "--hive-dir", n.Dir)))
+	}
+	image := l.importImage(t, n, disk, "imported", "legacy-bios")
+	must(t, second(hive(t, "image", "alias", "set", "/aws/service/canonical/imported", image, "--hive-dir", n.Dir)))
+	terraformed(t, append(l.k.env(), "AWS_ENDPOINT_URL="+n.Endpoint(), "TF_VAR_image="+image), "images.tf", "size=20")
+}
+
 // terraformedInstances is like terraformed, where instances can run.
 func terraformedInstances(t *testing.T, name string, variables ...string) {
 	t.Helper()
