@@ -54,7 +54,7 @@ func (f File) Save(ctx context.Context, dst string) error {
 }
 
 func (f File) openPartial() (*os.File, error) {
-	if err := errors.Join(os.MkdirAll(f.Cache, 0o700), Prune(f.Cache)); err != nil {
+	if err := errors.Join(os.MkdirAll(f.Cache, 0o700), prune(f.Cache)); err != nil {
 		return nil, err
 	}
 	name := fmt.Sprintf("%x%s", sha256.Sum256([]byte(cmp.Or(string(f.Checksum), f.URL))), partialSuffix)
@@ -68,8 +68,8 @@ func (f File) openPartial() (*os.File, error) {
 	return part, nil
 }
 
-// Prune removes the partial downloads that nobody has resumed for a week.
-func Prune(cache string) error {
+// prune removes the partial downloads that nobody has resumed for a week.
+func prune(cache string) error {
 	entries, err := os.ReadDir(cache)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,15 +46,27 @@ func TestCompressionIsDetectedByContent(t *testing.T) {
 	}
 }
 
-func TestDecompressionIsBounded(t *testing.T) {
-	const zstdHeader, zeroBlock = "\x28\xb5\x2f\xfd\x00", "\x02\x00\x10\x00" // the block has 128 KiB (RFC 8878)
+const zstdHeader, zeroBlock = "\x28\xb5\x2f\xfd\x00", "\x02\x00\x10\x00" // the block has 128 KiB (RFC 8878)
+
+func TestDecompressionMemoryIsBounded(t *testing.T) {
 	for _, c := range []struct{ content, want string }{
 		{readString(t, "testdata/dictionary-2gib.xz"), "128 MiB of memory"},
 		{zstdHeader + "\xa8" + zeroBlock, "128 MiB of memory"},
-		{zstdHeader + "\x38" + strings.Repeat(zeroBlock, 40000), "expands to more than 4 GiB"},
 	} {
 		if _, err := decompressed(t, c.content); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)
 		}
+	}
+}
+
+func TestDecompressionStopsAtItsLimit(t *testing.T) {
+	out, err := os.Create(filepath.Join(t.TempDir(), "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	plain := strings.NewReader(strings.Repeat("\x00", 2*checkEvery))
+	if err := copyBounded(t.Context(), out, plain, 1<<20, func() {}); !errors.Is(err, ErrSize) || plain.Len() == 0 {
+		t.Errorf("got %v with %d bytes unread", err, plain.Len())
 	}
 }
