@@ -110,8 +110,8 @@ func TestTheRoutesAnswerWhatReleasedProgramsRead(t *testing.T) {
 		status             int
 		want               string // field names of the answer
 	}{
-		{"GET", "/v1/status", "", 200, "cluster_id cluster_level epoch formed groups level members node_id region repair serving target_size version"},
-		{"GET", "/v1/status?nodes=all", "", 200, "cluster_id cluster_level epoch formed groups level members node_id nodes region repair serving target_size version"},
+		{"GET", "/v1/status", "", 200, "certificates cluster_id cluster_level epoch formed groups level members node_id region repair serving target_size version"},
+		{"GET", "/v1/status?nodes=all", "", 200, "certificates cluster_id cluster_level epoch formed groups level members node_id nodes region repair serving target_size version"},
 		{"GET", "/v1/raft/peers", "", 200, "[]group peers"},
 		{"GET", "/v1/digests", "", 200, "[]group index node_id sha256"},
 		{"POST", "/v1/scrub", "", 200, "bytes failed mended missing orphans records rotten"},
