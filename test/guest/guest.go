@@ -28,10 +28,12 @@ const (
 	SignedImage  = "signed-tiny"
 	HostImage    = "host-tiny"
 	DebianImage  = "debian"
+
+	InstallerImage = "installer" // an ISO; the others are qcow2 files
 )
 
 // ErrImage means that no image has the name.
-var ErrImage = errors.New("no such image: tiny, arm64-tiny, signed-tiny, host-tiny or debian")
+var ErrImage = errors.New("no such image: tiny, arm64-tiny, signed-tiny, host-tiny, installer or debian")
 
 // recipe has all files from which an image is built. A change in them results in a new image.
 //
@@ -55,6 +57,8 @@ func images(name string) (image, error) {
 		return image{signed(), tinyPackages, buildTiny}, nil
 	case HostImage:
 		return image{hosting(), tinyPackages, buildTiny}, nil
+	case InstallerImage:
+		return image{generic(), tinyPackages, buildInstaller}, nil
 	case DebianImage:
 		return image{amd64(), debianPackages, buildDebian}, nil
 	}
@@ -112,7 +116,7 @@ func CacheDir() (string, error) {
 	}
 }
 
-// Image returns the path of an image's qcow2 file in dir. The name has the hash of the recipe and of the packages'
+// Image returns the path of an image's file in dir. The name has the hash of the recipe and of the packages'
 // versions. Image builds the file if it does not exist. Of several concurrent calls, in any process, one builds and
 // the others wait.
 func Image(ctx context.Context, name, dir string, log io.Writer) (string, error) {
@@ -132,17 +136,20 @@ func Image(ctx context.Context, name, dir string, log io.Writer) (string, error)
 	if err != nil {
 		return "", err
 	}
-	prefix := filepath.Join(dir, name+"-"+ours)
+	prefix, extension := filepath.Join(dir, name+"-"+ours), ".qcow2"
+	if name == InstallerImage {
+		extension = ".iso"
+	}
 	theirs, err := hashPackages(ctx, img, prefix+".packages")
 	if err != nil {
 		// Without apt's package lists, no newer image can be built, so an existing one is used.
-		if old, globErr := filepath.Glob(prefix + "-*.qcow2"); globErr == nil && len(old) > 0 {
+		if old, globErr := filepath.Glob(prefix + "-*" + extension); globErr == nil && len(old) > 0 {
 			fmt.Fprintf(log, "%s: used as it is, for the versions of its packages are not known here: %v\n", old[0], err)
 			return old[0], nil
 		}
 		return "", err
 	}
-	out := prefix + "-" + theirs + ".qcow2"
+	out := prefix + "-" + theirs + extension
 	now := time.Now()
 	if err := os.Chtimes(out, now, now); err == nil { // marks the image as used
 		return out, nil

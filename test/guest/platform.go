@@ -24,6 +24,9 @@ type platform struct {
 	modules []string // that a tiny guest loads besides the usual ones
 	serial  string   // console
 	quirks  string   // further words for the kernel
+
+	packages []string // additional ones of a tiny guest
+	programs []string // from those packages, installed in /usr/sbin
 }
 
 func amd64() platform {

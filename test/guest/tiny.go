@@ -27,11 +27,11 @@ func tinyPackages(ctx context.Context, apt packager) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	dropbear, err := apt.depends(ctx, "dropbear-bin")
+	programs, err := apt.depends(ctx, append([]string{"dropbear-bin"}, apt.packages...)...)
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(names, dropbear, apt.bootPackages(), []string{"busybox-static"}), nil
+	return slices.Concat(names, programs, apt.bootPackages(), []string{"busybox-static"}), nil
 }
 
 func buildTiny(ctx context.Context, w *workshop, out string) error {
@@ -139,8 +139,8 @@ func tinyRoot(ctx context.Context, w *workshop, busybox string) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range []string{"usr/sbin/dropbear", "usr/bin/dropbearkey"} {
-		if err := w.install(ctx, path); err != nil {
+	for _, name := range append([]string{"dropbear", "dropbearkey"}, w.apt.programs...) {
+		if err := w.install(ctx, name); err != nil {
 			return err
 		}
 	}
@@ -164,11 +164,15 @@ func applets(busybox string) ([]string, error) {
 }
 
 // install copies a program from the packages to root, with its libraries and loader.
-func (w *workshop) install(ctx context.Context, path string) error {
-	if err := w.run(ctx, "cp", w.path("x", path), w.path("root", path)); err != nil {
+func (w *workshop) install(ctx context.Context, name string) error {
+	file, err := w.unpacked("usr/*bin/"+name, "*bin/"+name)
+	if err != nil {
 		return err
 	}
-	return w.libraries(ctx, w.path("x", path))
+	if err := w.run(ctx, "cp", file, w.path("root/usr/sbin")); err != nil {
+		return err
+	}
+	return w.libraries(ctx, file)
 }
 
 func (w *workshop) libraries(ctx context.Context, file string) error {

@@ -22,6 +22,7 @@ guest_tools() {
   need 'command -v sgdisk' gdisk
   need 'command -v mkfs.ext4 && command -v debugfs' e2fsprogs
   need 'command -v cpio' cpio
+  need 'command -v xorriso' xorriso
   need 'command -v xz' xz-utils
   need 'command -v zstd' zstd
   apt-cache show --no-all-versions dropbear-bin >/dev/null 2>&1 || lists=missing

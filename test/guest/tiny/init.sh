@@ -24,6 +24,11 @@ trap 'down reboot' TERM INT
 trap 'down poweroff' USR2
 echo 0 >/proc/sys/kernel/ctrl-alt-del
 acpid -d -l /dev/null >/dev/null 2>&1 &
+if [ -x /usr/sbin/qemu-ga ]; then
+  port=$(grep -l org.qemu.guest_agent.0 /sys/class/virtio-ports/*/name | cut -d/ -f5)
+  [ -e /etc/fsfreeze-hook ] || { echo '#!/bin/sh' >/etc/fsfreeze-hook && chmod +x /etc/fsfreeze-hook; }
+  qemu-ga --path "/dev/$port" --statedir /run --fsfreeze-hook=/etc/fsfreeze-hook &
+fi
 
 ip link set lo up
 nic=
