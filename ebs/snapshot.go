@@ -135,7 +135,8 @@ func (m *Manager) freezeSet(ctx context.Context, o *opened, id fsm.SnapshotID) e
 			return nil
 		}
 		for _, with := range fsm.Snapshots.By(v, fsm.ByState, fsm.SnapshotPending) {
-			if x, ok := fsm.Volumes.Get(v, with.Volume); ok && with.Set == s.Set && with.ID != id && x.Dirty && x.Owner == m.cfg.Node {
+			if x, ok := fsm.Volumes.Get(v, with.Volume); ok && with.Set == s.Set && with.ID != id && x.Dirty && x.Owner == m.cfg.Node &&
+				with.Deferred(v) == s.Deferred(v) {
 				others, all = append(others, x), append(all, freezing{id: with.ID})
 			}
 		}

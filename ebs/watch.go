@@ -197,7 +197,7 @@ func (m *Manager) pendingOf(id fsm.VolumeID) (out []fsm.SnapshotID) {
 // freezing returns tasks for the pending snapshots that this node has to freeze or complete.
 func (m *Manager) freezing(v *fsm.View) (out []work) {
 	for _, s := range fsm.Snapshots.By(v, fsm.ByState, fsm.SnapshotPending) {
-		if s.Direct {
+		if s.Direct || s.Deferred(v) {
 			continue
 		}
 		x, there := fsm.Volumes.Get(v, s.Volume)

@@ -28,7 +28,7 @@ func (s *Service) AttachVolume(ctx context.Context, c *principal.Caller, in *ec2
 	if device == "" {
 		return nil, base.Missing("device")
 	}
-	if !deviceName.MatchString(device) {
+	if !validDevice(device) {
 		return nil, base.Invalid("Value (%s) for parameter device is invalid. %s is not a valid EBS device name.", device, device)
 	}
 	if err := constants.Supports(in, "VolumeId", "InstanceId", "Device"); err != nil {
@@ -100,7 +100,10 @@ func attachable(v *fsm.View, x fsm.Volume, instance fsm.InstanceID, device strin
 	if len(fsm.VolumesOf(v, instance)) >= maxAttachments {
 		return errAttachments()
 	}
-	return nil
+	if err := checkCDROM(v, i.Arch); fsm.IsCDROM(device) && err != nil {
+		return err
+	}
+	return checkHotPlug(i, device)
 }
 
 // DetachVolume takes a volume from an instance.
@@ -166,5 +169,5 @@ func detachable(v *fsm.View, x fsm.Volume, in *ec2.DetachVolumeInput) error {
 	if ok && i.Runs() && a.Device == i.RootDevice {
 		return base.Bad("OperationNotPermitted", "Unable to detach root volume '%s' from instance '%s'", x.ID, a.Instance)
 	}
-	return nil
+	return checkHotPlug(i, a.Device)
 }

@@ -126,6 +126,7 @@ func (s *Service) CopyImage(ctx context.Context, c *principal.Caller, in *sdk.Co
 	var (
 		made  []string
 		image fsm.Image
+		all   []fsm.Tag
 	)
 	to := copyWish{keyWish: keyWishOf(in.Encrypted, in.KmsKeyId), keys: keyUserOf(c, in.DryRun), tags: tags[types.ResourceTypeSnapshot]}
 	err = s.withKeys(ctx, to.keys, func() error {
@@ -133,7 +134,10 @@ func (s *Service) CopyImage(ctx context.Context, c *principal.Caller, in *sdk.Co
 			if made, err = s.Steps.Made(d.View(), once); err != nil || made != nil {
 				return err
 			}
-			image, err = s.copiedImage(d, c, in, fsm.ImageID(id), to)
+			if image, err = s.copiedImage(d, c, in, fsm.ImageID(id), to); err != nil {
+				return err
+			}
+			all, err = copiedTags(d.View(), image, tags[types.ResourceTypeImage], aws.ToBool(in.CopyImageTags))
 			return err
 		})
 	})
@@ -147,10 +151,6 @@ func (s *Service) CopyImage(ctx context.Context, c *principal.Caller, in *sdk.Co
 		once.IDs = []string{id}
 	}
 	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
-		all := tags[types.ResourceTypeImage]
-		if aws.ToBool(in.CopyImageTags) {
-			all = joinTags(all, fsm.TagsBy(v, image.Account, from))
-		}
 		// Unlike a new image, a copy can have the name of another image of the account.
 		_, taken := fsm.ImageNamed(v, image.Account, image.Name)
 		return &fsm.RegisterImage{Image: image, Tags: all, Once: once, Copy: taken}, nil
@@ -188,6 +188,18 @@ func (s *Service) copiedImage(d *fsm.Draft, c *principal.Caller, in *sdk.CopyIma
 		out.Mappings = append(out.Mappings, m)
 	}
 	return out, nil
+}
+
+// copiedTags returns the tags of an image's copy. Those that select its devices are copied even without all.
+func copiedTags(v *fsm.View, image fsm.Image, tags []fsm.Tag, all bool) ([]fsm.Tag, error) {
+	source, err := hardwareOf(image.Arch, fsm.TagsOf(v, string(image.CopyOf)))
+	if err != nil {
+		return nil, err
+	}
+	if all {
+		tags = joinTags(tags, fsm.TagsBy(v, image.Account, string(image.CopyOf)))
+	}
+	return inheritHardware(image.Arch, tags, source)
 }
 
 // joinTags returns tags, and those of more whose key none of them has.

@@ -15,6 +15,9 @@ import (
 // deviceName matches the names that a volume can be attached under. Source: "Device names for volumes on Amazon EC2 instances".
 var deviceName = regexp.MustCompile(`^(/dev/)?(sd[a-z]([1-9]|1[0-5])?|xvd[a-z]|xvd[a-d][a-z])$`)
 
+// validDevice reports whether a name is that of a disk or of a CD-ROM drive.
+func validDevice(name string) bool { return deviceName.MatchString(name) || fsm.IsCDROM(name) }
+
 func badMapping(format string, args ...any) *protocol.Error {
 	return base.Bad("InvalidBlockDeviceMapping", format, args...)
 }
@@ -49,7 +52,7 @@ func checkMapping(m types.BlockDeviceMapping, root string, seen map[string]bool)
 	switch {
 	case name == "":
 		return base.Missing("BlockDeviceMapping.DeviceName")
-	case !deviceName.MatchString(name):
+	case !validDevice(name):
 		return badMapping("Invalid device name %s", name)
 	case seen[name]:
 		return badMapping("The device '%s' is used in more than one block-device mapping", name)

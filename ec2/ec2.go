@@ -67,6 +67,9 @@ type Config struct {
 	// the instance's node.
 	Interrupt func(ctx context.Context, i fsm.Instance) error
 	Variables func(ctx context.Context, i fsm.Instance) ([]byte, error)
+	// FreezeGuest freezes the file systems of a running instance until thaw is called. It does nothing for a guest
+	// without a guest agent. Nil: no guest is frozen.
+	FreezeGuest func(ctx context.Context, i fsm.Instance) (thaw func(), err error)
 	// Dictionary returns the dictionary with which AWS compresses UefiData, or nil if this node has none.
 	Dictionary func() ([]byte, error)
 	Leader     func() bool // whether this node leads the control group

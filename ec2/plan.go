@@ -355,6 +355,10 @@ func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInsta
 	if s.cfg.InstanceIDNames == nil || !s.cfg.InstanceIDNames(v) {
 		a.nameA = new(false)
 	}
+	hardware, err := launchHardware(v, a.image, a.volumes)
+	if err != nil {
+		return nil, err
+	}
 	cmd := &fsm.LaunchInstances{Capacity: scheduler.Capacities(a.nodes)}
 	if l.once != nil {
 		token := *l.once
@@ -364,7 +368,7 @@ func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInsta
 		if err := s.addInstance(cmd, l, a, n); err != nil {
 			return nil, err
 		}
-		cmd.Instances[n].Reservation = a.reservation
+		cmd.Instances[n].Reservation, cmd.Instances[n].Hardware = a.reservation, hardware
 	}
 	if err := s.addInterfaces(v, l, cmd); err != nil {
 		return nil, err

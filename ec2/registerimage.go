@@ -39,6 +39,9 @@ func (s *Service) RegisterImage(ctx context.Context, c *principal.Caller, in *ec
 	if err != nil {
 		return nil, err
 	}
+	if _, err := hardwareOf(image.Arch, tags[types.ResourceTypeImage]); err != nil {
+		return nil, err
+	}
 	id, err := s.NewID("ami")
 	if err != nil {
 		return nil, err
@@ -55,9 +58,8 @@ func (s *Service) RegisterImage(ctx context.Context, c *principal.Caller, in *ec
 		if filled.Stores, err = storesAsked(in.BlockDeviceMappings); err != nil {
 			return nil, err
 		}
-		root := slices.IndexFunc(filled.Mappings, func(m fsm.BlockMapping) bool { return m.Device == image.RootDevice })
-		if root < 0 || filled.Mappings[root].Snapshot == "" {
-			return nil, badMapping("No root snapshot specified in device mapping: the root device is %s.", image.RootDevice)
+		if err := checkBootSource(v, filled); err != nil {
+			return nil, err
 		}
 		return &fsm.RegisterImage{Image: filled, Tags: tags[types.ResourceTypeImage]}, operation.DryRun(in.DryRun)
 	}, fsm.ErrExists)
@@ -139,7 +141,7 @@ func mappingsAsked(v *fsm.View, owner fsm.AccountID, asked []types.BlockDeviceMa
 		switch {
 		case name == "":
 			return nil, base.Missing("BlockDeviceMapping.DeviceName")
-		case !deviceName.MatchString(name):
+		case !validDevice(name):
 			return nil, badMapping("Invalid device name %s", name)
 		case slices.ContainsFunc(asked[:i], func(o types.BlockDeviceMapping) bool { return *o.DeviceName == name }):
 			return nil, badMapping("The device '%s' is used in more than one block-device mapping", name)

@@ -15,7 +15,7 @@ import (
 	"hive/fsm"
 )
 
-// CreateSnapshots makes snapshots of the volumes of an instance, all as they were at one moment: as after a loss of power. The instance runs on.
+// CreateSnapshots makes snapshots of the volumes of an instance, all as they were at one moment.
 func (s *Service) CreateSnapshots(ctx context.Context, c *principal.Caller, in *ec2.CreateSnapshotsInput) (*ec2.CreateSnapshotsOutput, error) {
 	return s.CreateSnapshotsFor(ctx, c, in, nil, "")
 }
@@ -92,7 +92,7 @@ func chosenVolumes(v *fsm.View, owner fsm.AccountID, id fsm.InstanceID, spec *ty
 	if aws.ToBool(spec.ExcludeBootVolume) {
 		all = slices.DeleteFunc(all, func(x fsm.Volume) bool { return x.Attachment.Device == i.RootDevice })
 	}
-	if len(all) == 0 {
+	if all = slices.DeleteFunc(all, fsm.Volume.InCDROM); len(all) == 0 {
 		return nil, base.Invalid("All volumes of the instance '%s' are excluded.", id)
 	}
 	return all, nil
@@ -112,6 +112,13 @@ func withTagsOf(v *fsm.View, id fsm.VolumeID, tags []fsm.Tag) []fsm.Tag {
 // freezeTogether makes snapshots of several volumes as they are at one moment, and returns once their content is decided. Where that fails there is
 // none. choose says which, without ids. With a token that was used before, it returns the snapshots that were made then.
 func (s *Service) freezeTogether(ctx context.Context, dry *bool, token *fsm.ClientToken, choose func(*fsm.View) ([]snapshotRow, error)) (rows []snapshotRow, err error) {
+	if !aws.ToBool(dry) {
+		thaw, err := s.freezeGuest(ctx, token, choose)
+		if err != nil {
+			return nil, err
+		}
+		defer thaw()
+	}
 	err = s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
 		once, made := snapshotsForToken(v, token)
 		if made != nil {
@@ -122,15 +129,9 @@ func (s *Service) freezeTogether(ctx context.Context, dry *bool, token *fsm.Clie
 			return nil, err
 		}
 		d := fsm.NewDraft(v)
-		all := make([]fsm.Snapshot, len(rows))
-		for i := range rows {
-			id, err := s.NewID("snap")
-			if err != nil {
-				return nil, err
-			}
-			rows[i].ID, rows[i].Started = fsm.SnapshotID(id), s.Now()
-			all[i] = rows[i].Snapshot
-			d.Tag(rows[i].Account, id, rows[i].tags)
+		all, err := s.nameSnapshots(d, rows)
+		if err != nil {
+			return nil, err
 		}
 		ids := make([]string, len(all))
 		for i, x := range all {
@@ -161,6 +162,51 @@ func (s *Service) freezeTogether(ctx context.Context, dry *bool, token *fsm.Clie
 		}
 	}
 	return rows, nil
+}
+
+// nameSnapshots assigns ids and start times to new snapshots, and puts their tags into a decision.
+func (s *Service) nameSnapshots(d *fsm.Draft, rows []snapshotRow) ([]fsm.Snapshot, error) {
+	all := make([]fsm.Snapshot, len(rows))
+	for i := range rows {
+		id, err := s.NewID("snap")
+		if err != nil {
+			return nil, err
+		}
+		rows[i].ID, rows[i].Started = fsm.SnapshotID(id), s.Now()
+		all[i] = rows[i].Snapshot
+		d.Tag(rows[i].Account, id, rows[i].tags)
+	}
+	return all, nil
+}
+
+// freezeGuest freezes the file systems of the instance that writes the chosen volumes. That must precede the
+// snapshots' records, because a volume's owner takes a snapshot as soon as it sees one. A failed freeze is no error:
+// a guest must not be able to prevent its backups.
+func (s *Service) freezeGuest(
+	ctx context.Context, token *fsm.ClientToken, choose func(*fsm.View) ([]snapshotRow, error),
+) (thaw func(), err error) {
+	var i fsm.Instance
+	err = s.Steps.Read(ctx, func(v *fsm.View) error {
+		if _, made := snapshotsForToken(v, token); made != nil {
+			return nil
+		}
+		rows, err := choose(v)
+		for _, r := range rows {
+			if x, _ := fsm.Volumes.Get(v, r.Volume); len(x.Attachments()) == 1 && !x.InCDROM() {
+				i, _ = fsm.Instances.Get(v, x.Attachment.Instance)
+			}
+		}
+		return err
+	})
+	if err != nil || i.State != fsm.InstanceRunning || s.cfg.FreezeGuest == nil {
+		return func() {}, err
+	}
+	if thaw, err = s.cfg.FreezeGuest(ctx, i); err != nil {
+		s.Log.WarnContext(ctx, "cannot freeze file systems; the snapshot is crash-consistent",
+			"instance", i.ID, "err", err)
+		return func() {}, nil
+	}
+	return thaw, nil
 }
 
 // freezeEach makes the same snapshots as freezeTogether, one after another.

@@ -73,6 +73,9 @@ func (s *Service) DeleteTags(ctx context.Context, c *principal.Caller, in *sdk.D
 func (s *Service) changeTags(ctx context.Context, c *principal.Caller, ids []string, dry *bool, change fsm.TagChange) error {
 	err := s.Steps.Decide(ctx, func(v *fsm.View) (fsm.Command, error) {
 		cmd, err := fsm.TagShared(v, change)
+		if add, ok := change.(*fsm.AddTags); ok && err == nil {
+			err = checkHardwareTags(v, add)
+		}
 		if err != nil {
 			return nil, err
 		}

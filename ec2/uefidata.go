@@ -69,8 +69,10 @@ func (s *Service) variablesOf(ctx context.Context, i fsm.Instance) ([]byte, erro
 }
 
 // variablesForImage returns the variables for an image of an instance, so that the image's instances enforce the same keys.
+// A system that was installed from an ISO needs them too, because many installers rely on a boot entry.
 func (s *Service) variablesForImage(ctx context.Context, i fsm.Instance) ([]byte, error) {
-	if !i.SecureBoot {
+	installed := i.Hardware.CDROM && bootOn(i.Arch, i.BootMode) == base.BootUEFI
+	if !i.SecureBoot && !installed {
 		return nil, nil
 	}
 	store, err := s.variablesOf(ctx, i)

@@ -68,7 +68,7 @@ var decided = func() map[string]decidedTable {
 		&EBSSettingsOf, &EC2SettingsOf, &resourceTags, &BucketConfigs, &BucketAccesses, &KeyAliases, &JobReports,
 		&AccessPoints, &AccountBlocks, &InventoryRuns, &Placings, &ScrapeTokens, &AlarmEvents, &ScalingMembers,
 		&ScalingActivities, &ScalingParts, &TargetHealths, &BackupPlans, &PushedKeys, &clusters, &KeyRotations,
-		&Tokens, &HostLeases, &VariablesOf, &TPMs,
+		&Tokens, &HostLeases, &VariablesOf, &TPMs, &imageNames,
 	} {
 		out[t.name()] = t
 	}

@@ -220,6 +220,12 @@ func (c *RegisterImage) Record(w *Writer) {
 	c.Once.put(w)
 }
 
+// SaveImage puts a new image into a decision. Its name must be free in the draft's view.
+func SaveImage(d *Draft, x Image) {
+	Images.Save(d, x.ID, x)
+	imageNames.Save(d, Key(string(x.Account), x.Name), x.ID)
+}
+
 // DeregisterImage removes an image but keeps its snapshots.
 type DeregisterImage struct {
 	ID      ImageID   `cbor:"1,keyasint"`

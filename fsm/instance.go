@@ -111,6 +111,8 @@ type Instance struct {
 	Devices    []string `cbor:"57,keyasint,omitempty"` // PCI addresses of the GPUs that this start has on its node; see ClaimGPUs
 
 	CPU CPUOptions `cbor:"58,keyasint,omitzero"` // zero: all processors of its type
+
+	Hardware Hardware `cbor:"59,keyasint,omitzero"`
 }
 
 // CPUOptions are the processors of an instance that has fewer than its type.

@@ -33,6 +33,8 @@ func (c *AttachVolume) Check(v *View) error {
 		return RefuseID(ErrInvalid, c.ID)
 	case i.State != InstanceRunning && i.State != InstanceStopped:
 		return RefuseID(ErrConflict, c.Instance)
+	case i.Runs() && !i.Hardware.HotPlugs(c.Device):
+		return RefuseID(ErrConflict, c.Instance)
 	}
 	return nil
 }
@@ -48,6 +50,10 @@ func (c *AttachVolume) Record(w *Writer) {
 	}
 	if i.Runs() {
 		x.begin(&w.View, i.Node)
+	}
+	if x.InCDROM() && !i.Hardware.CDROM {
+		i.Hardware.CDROM = true
+		Instances.Put(w, i.ID, i)
 	}
 	Volumes.Put(w, c.ID, x)
 	devices.Put(w, Key(string(c.Instance), c.Device), c.ID)

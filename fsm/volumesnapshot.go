@@ -39,6 +39,20 @@ type Snapshot struct {
 	Fast []FastRestore `cbor:"20,keyasint,omitempty"`
 	// RecycledBy is set instead of Account while the snapshot is in that account's recycle bin.
 	RecycledBy AccountID `cbor:"21,keyasint,omitempty"`
+	// AfterShutdown is the instance that CreateImage reboots for this snapshot; see Deferred.
+	AfterShutdown InstanceID `cbor:"25,keyasint,omitempty"`
+}
+
+// Deferred reports whether a pending snapshot is left to the node of its instance, which takes it when the guest has
+// shut down. The volume's owner takes every other pending snapshot immediately.
+func (s Snapshot) Deferred(v *View) bool {
+	if s.State != SnapshotPending || s.AfterShutdown == "" {
+		return false
+	}
+	i, _ := Instances.Get(v, s.AfterShutdown)
+	x, _ := Volumes.Get(v, s.Volume)
+	_, attached := x.For(s.AfterShutdown)
+	return i.Runs() && attached
 }
 
 // FastRestore says that an account has asked for volumes of a snapshot to be fast from the first read on. They always are; it is kept to be told.

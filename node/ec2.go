@@ -35,7 +35,7 @@ func (n *Node) openEC2(volumes *ebs.Manager) *ec2.Service {
 		Nodes: n.hosts, NodesChanged: n.gossip.Changed,
 		OtherZones: func() bool { return n.tuning.Load().OtherZones },
 		Storage:    volumes, Keys: n.keys, Console: n.console, Screen: n.screen,
-		Interrupt: n.interrupt, Variables: n.variables,
+		Interrupt: n.interrupt, Variables: n.variables, FreezeGuest: n.freezeGuest,
 		Leader:   n.control.IsLeader,
 		Replicas: ebs.LogCopies, NodeLostAfter: nodeLostAfter, Stalled: stalledVolumes{n, volumes}.ask,
 		Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
@@ -119,6 +119,14 @@ func (n *Node) interrupt(ctx context.Context, i fsm.Instance) error {
 		return errNoGuests
 	}
 	return agent.Interrupt(ctx, i.ID)
+}
+
+// freezeGuest has an instance's node, which can be this one, freeze the guest's file systems.
+func (n *Node) freezeGuest(ctx context.Context, i fsm.Instance) (thaw func(), err error) {
+	if !n.alive(i.Node) {
+		return nil, fmt.Errorf("node %s is not responding", i.Node)
+	}
+	return vm.AskToFreeze(ctx, n.port.Client(), "https://"+string(i.Node), i.ID)
 }
 
 // variables fetches the UEFI variables of an instance from its node.

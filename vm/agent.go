@@ -33,7 +33,7 @@ type Group interface {
 	Changed(tables ...fsm.AnyTable) <-chan struct{}
 }
 
-// Volumes opens and closes volumes on this node. Both methods are idempotent. Attach fails when the generation is no
+// Volumes opens and closes volumes on this node. All methods are idempotent. Attach fails when the generation is no
 // longer the guest's current one (fsm.Volume.GuestGeneration). Detach of a volume that is not open succeeds.
 type Volumes interface {
 	Attach(ctx context.Context, id fsm.VolumeID, generation uint64) (socket, export string, err error)
@@ -41,6 +41,8 @@ type Volumes interface {
 	// Forward serves a volume that another node has open, until Attach or Detach. Clients then connect again, to the same socket. dial connects
 	// to the export of that node.
 	Forward(ctx context.Context, id fsm.VolumeID, dial func(context.Context) (net.Conn, error)) (socket, export string, err error)
+	// Freeze durably fixes the content of a pending snapshot.
+	Freeze(ctx context.Context, id fsm.SnapshotID) error
 }
 
 // Network connects interfaces on this node. Both methods are idempotent. The caller closes the tap.
@@ -354,7 +356,7 @@ func (a *Agent) wakeLocked(ctx context.Context, id fsm.InstanceID, mark uint64, 
 	if !ok {
 		g = &guest{
 			a: a, id: id, dir: filepath.Join(a.cfg.Dir, string(id)), wake: make(chan struct{}, 1), errands: make(chan errand, 1),
-			log: a.cfg.Log.With("instance", string(id)),
+			freezes: make(chan struct{}, 1), log: a.cfg.Log.With("instance", string(id)),
 		}
 		a.guests[id] = g
 		a.workers.Go(func() { supervise.Loop(ctx, worker, func(context.Context) { g.run(ctx) }) })

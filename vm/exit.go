@@ -40,6 +40,13 @@ func (g *guest) settle(ctx context.Context, r record) error {
 			return err
 		}
 	}
+	if g.st.End.State == fsm.InstanceTerminated {
+		if err := g.completeSnapshots(ctx); ctx.Err() != nil {
+			return err
+		} else if err != nil {
+			g.complain(err) // the instance ends in any case, and the image fails
+		}
+	}
 	if err := g.close(ctx); err != nil {
 		return err
 	}

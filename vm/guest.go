@@ -25,7 +25,8 @@ type guest struct {
 	dir     string
 	wake    chan struct{}
 	errands chan errand
-	mark    uint64 // markOf when it was last woken; guarded by the agent's mu
+	freezes chan struct{} // a semaphore: concurrent snapshots take turns
+	mark    uint64        // markOf when it was last woken; guarded by the agent's mu
 	log     *slog.Logger
 
 	st      *state        // nil: the node has nothing of the instance
@@ -47,6 +48,8 @@ type guest struct {
 	placed  bool                      // this daemon has seen to QEMU's cgroup
 	left    bool                      // the guest was running when the goroutine ended; read after that
 
+	thawFailed time.Time // the last attempt; zero: none has failed
+
 	mu   sync.Mutex // guards the fields below
 	mon  *qmp.Conn  // nil: not connected
 	busy string     // for Busy
@@ -66,6 +69,8 @@ type record struct {
 	disks  []fsm.Volume    // the root device first
 
 	variables fsm.UEFIVariables
+	// agentChannel is whether a new guest gets the guest agent's port. With it, it could not migrate to 0.2.0.
+	agentChannel bool
 
 	recovered bool // the node made the last start, not the owner
 	crashes   int  // consecutive crashes of QEMU before that start
@@ -84,6 +89,7 @@ func (g *guest) lookAs(node fsm.NodeID) (record, error) {
 			r.more = secondary(v, r.Instance)
 			r.disks = fsm.VolumesOf(v, g.id)
 			r.variables, _ = fsm.VariablesOf.Get(v, g.id)
+			r.agentChannel = fsm.LevelReached(v, 3)
 			var recovery fsm.Recovery
 			recovery, r.recovered = fsm.Recoveries.Get(v, g.id)
 			r.crashes = recovery.Crashes
@@ -224,7 +230,7 @@ func (g *guest) step(ctx context.Context) (wait time.Duration, done bool, err er
 		return soon, false, g.settle(ctx, r)
 	}
 	g.limitAdopted(r)
-	openErr := g.reopen(ctx)
+	openErr := errors.Join(g.reopen(ctx), g.thaw(ctx))
 	wait, err = g.tend(ctx, r)
 	if openErr != nil {
 		wait = sooner(wait, retry)

@@ -51,6 +51,7 @@ func (a *Agent) Handler() http.Handler {
 		}
 	})
 	mux.HandleFunc("POST /instance/{id}/move", a.handleMove)
+	mux.HandleFunc("POST /instance/{id}/freeze", a.handleFreeze)
 	a.handleArrivals(mux)
 	a.handleDiagnostics(mux)
 	return mux

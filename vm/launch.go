@@ -105,6 +105,9 @@ func (g *guest) start(ctx context.Context, r record) error {
 		}
 		spec.Disks = append(spec.Disks, g.diskOf(x, socket, export))
 	}
+	if err := g.takeSnapshots(ctx); err != nil {
+		return err
+	}
 	taps, err := g.openTaps(ctx, r, &spec)
 	defer func() {
 		for _, tap := range taps {
@@ -126,6 +129,9 @@ func (g *guest) launchQEMU(ctx context.Context, spec qemu.Spec, taps []*os.File)
 	command := qemu.Command{Wrap: g.limit(wrap, spec), Binary: spec.Binary, Socket: g.socket(), Taps: taps, Log: g.file(logFile)}
 	if command.Args, err = spec.Args(); err != nil {
 		return err
+	}
+	if spec.GuestAgent {
+		command.AgentSocket = g.agentSocket()
 	}
 	if spec.TPM {
 		if command.TPM, err = g.plugTPM(ctx, spec); err != nil {
@@ -167,7 +173,10 @@ func (g *guest) forgetProcess() error {
 // diskOf describes a volume to QEMU. The device's name has the generation, so that what remains of a forcibly
 // detached volume is not mistaken for the next attachment.
 func (g *guest) diskOf(x fsm.Volume, socket, export string) qemu.Disk {
-	return qemu.Disk{Name: g.deviceOf(x.ID, x.GuestGeneration()), Serial: serialOf(x.ID), Socket: socket, Export: export}
+	return qemu.Disk{
+		Name: g.deviceOf(x.ID, x.GuestGeneration()), Serial: serialOf(x.ID), Socket: socket, Export: export,
+		Drive: driveOf(x),
+	}
 }
 
 func serialOf(id fsm.VolumeID) string { return strings.Replace(string(id), "-", "", 1) }
@@ -204,6 +213,7 @@ func (g *guest) spec(r record) (qemu.Spec, error) {
 	s := qemu.Spec{
 		Binary: binary, Name: string(g.id), Product: r.Type, Arch: r.Arch, Accel: h.accel, VCPUs: r.GuestVCPUs(), Memory: r.Memory,
 		PIDFile: g.file(pidFile), Sandbox: h.sandbox, TPM: r.TPM,
+		SATA: r.Hardware.SATA, E1000: r.Hardware.E1000, CDROM: r.Hardware.CDROM, GuestAgent: r.agentChannel,
 	}
 	if r.Arch != qemu.HostArch() {
 		s.Accel = qemu.TCG

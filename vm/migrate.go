@@ -45,6 +45,8 @@ type offer struct {
 	Model      *qemu.CPU                   `json:"model,omitempty"` // nil from 0.2.0, which pins neither CPU nor offloads
 	Volumes    map[fsm.VolumeID]plugged    `json:"volumes"`
 	Interfaces map[fsm.InterfaceID]plugged `json:"interfaces"`
+	GuestAgent bool                        `json:"guest_agent,omitempty"` // it has the port; never from 0.2.0
+	Frozen     bool                        `json:"frozen,omitempty"`      // the target must thaw it
 }
 
 // plugged is a device of a guest.

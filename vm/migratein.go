@@ -61,6 +61,7 @@ func (g *guest) arrive(ctx context.Context, o offer) (answer arrivalAnswer, err 
 		return answer, err
 	}
 	g.st = stateOf(r)
+	g.st.Frozen = o.Frozen
 	g.st.Boot, g.st.Reboots, g.st.Arriving, g.st.Names = o.Boot+1, o.Reboots, true, map[fsm.VolumeID]string{}
 	if err := g.save(); err != nil {
 		return answer, err
@@ -94,7 +95,7 @@ func suits(o offer, spec qemu.Spec) error {
 
 // prepare starts the QEMU with the devices of the offer.
 func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) error {
-	spec.Machine, spec.Incoming = o.Machine, true
+	spec.Machine, spec.Incoming, spec.GuestAgent = o.Machine, true, o.GuestAgent
 	if o.Model != nil {
 		offloads, err := qemu.PinnedOffloads(ctx, spec.Binary)
 		if err != nil {
@@ -112,7 +113,9 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 			return fmt.Errorf("volume %s: %w", x.ID, err)
 		}
 		g.st.Names[x.ID] = at.Name
-		spec.Disks = append(spec.Disks, qemu.Disk{Name: at.Name, Serial: serialOf(x.ID), Socket: socket, Export: export, Port: at.Port})
+		spec.Disks = append(spec.Disks, qemu.Disk{
+			Name: at.Name, Serial: serialOf(x.ID), Socket: socket, Export: export, Port: at.Port, Drive: driveOf(x),
+		})
 	}
 	var taps []*os.File
 	defer func() {
@@ -120,7 +123,8 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 			tap.Close() //nolint:errcheck // QEMU has its own descriptor
 		}
 	}()
-	for _, n := range slices.Concat([]fsm.Interface{r.nic}, r.more) {
+	places := append([]qemu.NIC{{}}, nicsOf(r.more)...)
+	for i, n := range slices.Concat([]fsm.Interface{r.nic}, r.more) {
 		if n.ID == "" {
 			continue
 		}
@@ -133,7 +137,9 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 			return fmt.Errorf("interface %s: %w", n.ID, err)
 		}
 		taps = append(taps, tap)
-		spec.NICs = append(spec.NICs, qemu.NIC{Name: at.Name, MAC: n.MAC, MTU: at.MTU, Bus: at.Port, Offloads: at.Offloads})
+		spec.NICs = append(spec.NICs, qemu.NIC{
+			Name: at.Name, Port: places[i].Port, MAC: n.MAC, MTU: at.MTU, Bus: at.Port, Offloads: at.Offloads,
+		})
 	}
 	if err := g.launchQEMU(ctx, spec, taps); errors.Is(err, errStart) {
 		return immovable("%v", err)

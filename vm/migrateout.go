@@ -109,7 +109,7 @@ func (g *guest) depart(ctx context.Context, to fsm.NodeCapacity, tell func(Movin
 
 // describe returns what the other node has to know of the guest. It refuses one that is just being changed.
 func (g *guest) describe(ctx context.Context, r record) (offer, error) {
-	o := offer{From: g.a.cfg.Node, Boot: r.Boot, Reboots: g.st.Reboots, Accel: g.st.Accel,
+	o := offer{From: g.a.cfg.Node, Boot: r.Boot, Reboots: g.st.Reboots, Accel: g.st.Accel, Frozen: g.st.Frozen,
 		Volumes: map[fsm.VolumeID]plugged{}, Interfaces: map[fsm.InterfaceID]plugged{}}
 	if why := g.unsettled(r); why != "" {
 		return o, immovable("%s", why)
@@ -132,7 +132,13 @@ func (g *guest) describe(ctx context.Context, r record) (offer, error) {
 	if r.Interface != "" {
 		o.Interfaces[r.Interface] = plugged{Name: qemu.PrimaryNIC}
 	}
+	if o.GuestAgent, _, err = g.agentPort(ctx); err != nil {
+		return o, err
+	}
 	for id, at := range o.Interfaces {
+		if r.Hardware.E1000 { // it negotiates neither MTU nor offloads
+			break
+		}
 		path := "/machine/peripheral/" + at.Name
 		if err := g.property(ctx, path, "host_mtu", &at.MTU); err != nil {
 			return o, err

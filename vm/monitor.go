@@ -87,7 +87,7 @@ func (g *guest) poweredOff(ctx context.Context) (bool, error) {
 }
 
 func (g *guest) noteOff(status string) (bool, error) {
-	off := status == "shutdown"
+	off := status == "shutdown" || status == "prelaunch" // the latter if a daemon ended between reset and cont
 	if off == g.st.Off {
 		return off, nil
 	}

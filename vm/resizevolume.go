@@ -19,7 +19,7 @@ func (g *guest) growVolume(ctx context.Context, x fsm.Volume) error {
 	if err != nil {
 		return err
 	}
-	if has < size {
+	if has < size && !x.InCDROM() {
 		if _, _, err := g.a.cfg.Volumes.Attach(ctx, x.ID, x.GuestGeneration()); err != nil {
 			return err
 		}

@@ -32,6 +32,7 @@ type state struct {
 	Since     int64                `json:"since,omitempty"`    // Unix ms of the first launch attempt
 	Failure   string               `json:"failure,omitempty"`  // why the launch failed for good
 	Off       bool                 `json:"off,omitempty"`      // the guest has powered itself off
+	Frozen    bool                 `json:"frozen,omitempty"`   // its file systems may be frozen
 	End       *fsm.ObserveInstance `json:"end,omitempty"`      // how the guest ended, to be recorded when everything is closed
 }
 
@@ -96,7 +97,7 @@ func replaceFile(name string, content []byte) error {
 
 // drop removes the state. Only the console, the firmware's variables and the TPM's state stay on the node.
 func (g *guest) drop() error {
-	for _, file := range []string{g.socket(), g.file(pidFile), g.file(stateFile)} {
+	for _, file := range []string{g.socket(), g.agentSocket(), g.file(pidFile), g.file(stateFile)} {
 		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -109,3 +110,6 @@ func (g *guest) file(name string) string { return filepath.Join(g.dir, name) }
 
 // socket returns the path of the guest's QMP socket.
 func (g *guest) socket() string { return filepath.Join(g.a.cfg.RunDir, string(g.id)+".qmp") }
+
+// agentSocket returns the path of the socket that leads to the guest agent.
+func (g *guest) agentSocket() string { return filepath.Join(g.a.cfg.RunDir, string(g.id)+".qga") }

@@ -112,6 +112,9 @@ func (g *guest) reboot(ctx context.Context, r record, off bool) (time.Duration, 
 		}
 		return g.untilPress(g.a.cfg.StopTimeout), nil
 	}
+	if err := g.takeSnapshots(ctx); err != nil {
+		return 0, err
+	}
 	if err := g.execute(ctx, "system_reset", nil, nil); err != nil {
 		return 0, err
 	}

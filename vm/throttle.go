@@ -95,8 +95,8 @@ func (g *guest) limitVolume(ctx context.Context, x fsm.Volume) error {
 	if g.hasLimits(x) {
 		return nil
 	}
-	device, want := "/machine/peripheral/"+g.deviceOf(x.ID, x.GuestGeneration())+"/virtio-backend", g.wantedLimits(x)
-	has, err := g.limitsIn(ctx, device)
+	want := g.wantedLimits(x)
+	device, has, err := g.limitsIn(ctx, g.deviceOf(x.ID, x.GuestGeneration()))
 	if err != nil {
 		return err
 	}
@@ -122,19 +122,22 @@ func (g *guest) limitVolume(ctx context.Context, x fsm.Volume) error {
 	return nil
 }
 
-// limitsIn returns the performance that QEMU gives a device.
-func (g *guest) limitsIn(ctx context.Context, device string) (limits, error) {
+// limitsIn returns the device that has a block node, and the performance that QEMU gives it.
+func (g *guest) limitsIn(ctx context.Context, node string) (string, limits, error) {
 	var list []struct {
 		Device   string `json:"qdev"`
-		Inserted limits `json:"inserted"`
+		Inserted struct {
+			limits
+			Node string `json:"node-name"`
+		} `json:"inserted"`
 	}
 	if err := g.execute(ctx, "query-block", nil, &list); err != nil {
-		return limits{}, err
+		return "", limits{}, err
 	}
 	for _, d := range list {
-		if d.Device == device {
-			return d.Inserted, nil
+		if d.Inserted.Node == node {
+			return d.Device, d.Inserted.limits, nil
 		}
 	}
-	return limits{}, fmt.Errorf("QEMU has no disk %s", device)
+	return "", limits{}, fmt.Errorf("QEMU has no disk %s", node)
 }

@@ -52,7 +52,7 @@ func TestAGuestsVolumeIsAsFastAsItsRecordSays(t *testing.T) {
 		w.propose(&x)
 		want := limitsOf(fsm.Volume{Type: x.Type, Size: 1, IOPS: x.IOPS, Throughput: x.Throughput})
 		w.untilTrue("QEMU has the new limits", func() bool {
-			has, err := guestOf().limitsIn(t.Context(), device)
+			_, has, err := guestOf().limitsIn(t.Context(), string(root)+"-1")
 			return err == nil && has == want
 		})
 	}
@@ -92,7 +92,7 @@ func TestAGuestsVolumeIsAsFastAsItsRecordSays(t *testing.T) {
 	w.cfg.Unthrottled = func() bool { return true }
 	w.start()
 	w.untilTrue("QEMU has no limits", func() bool {
-		has, err := guestOf().limitsIn(t.Context(), device)
+		_, has, err := guestOf().limitsIn(t.Context(), string(root)+"-1")
 		return err == nil && has == limits{}
 	})
 }

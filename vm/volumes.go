@@ -87,6 +87,7 @@ type devices struct {
 	free      []int             // unused ports for disks
 	freePorts []string          // all unused ports
 	nicPorts  bool              // there are some for interfaces alone
+	drives    map[string]string // the SATA disk or CD-ROM drive of each block node that is in one
 }
 
 // devices asks QEMU for the plugged devices, because a restarted daemon does not know them. query-pci does not help:
@@ -100,8 +101,15 @@ func (g *guest) devices(ctx context.Context) (devices, error) {
 	if err := g.execute(ctx, "qom-list", map[string]any{"path": place}, &names); err != nil {
 		return devices{}, err
 	}
-	out, used := devices{ports: map[string]string{}}, map[string]bool{}
+	out, used := devices{ports: map[string]string{}, drives: map[string]string{}}, map[string]bool{}
 	for _, d := range names {
+		if d.Type == "child<ide-hd>" || d.Type == "child<ide-cd>" {
+			var node string // empty without a medium
+			if err := g.property(ctx, place+"/"+d.Name, "drive", &node); err != nil {
+				return devices{}, err
+			}
+			out.drives[node] = d.Name
+		}
 		if d.Type != "child<virtio-blk-pci>" && d.Type != "child<virtio-net-pci>" {
 			continue
 		}
@@ -141,7 +149,7 @@ func (g *guest) giveVolume(ctx context.Context, x fsm.Volume, has devices) error
 			return err
 		}
 	}
-	if _, plugged := has.ports[g.deviceOf(x.ID, x.GuestGeneration())]; !plugged {
+	if name := g.deviceOf(x.ID, x.GuestGeneration()); has.ports[name] == "" && has.drives[name] == "" {
 		if err := g.plug(ctx, x, &has); err != nil {
 			return fmt.Errorf("volume %s: %w", x.ID, err)
 		}
@@ -179,6 +187,9 @@ func (g *guest) plug(ctx context.Context, x fsm.Volume, has *devices) error {
 			return err
 		}
 	}
+	if disk.Drive != "" {
+		return g.insert(ctx, disk)
+	}
 	return g.execute(ctx, "device_add", disk.Device(has.free[0]), nil)
 }
 
@@ -201,6 +212,11 @@ func (g *guest) hasNode(ctx context.Context, name string) (bool, error) {
 // request.
 func (g *guest) takeVolume(ctx context.Context, id fsm.VolumeID, has devices, force bool) (wait time.Duration, err error) {
 	name := g.deviceOf(id, g.st.Volumes[id])
+	if drive := has.drives[name]; drive != "" { // a CD-ROM drive: EC2 does not detach SATA disks of a running guest
+		if err := g.eject(ctx, drive); err != nil {
+			return 0, err
+		}
+	}
 	if _, plugged := has.ports[name]; !plugged {
 		if err := g.dropNode(ctx, name); err != nil { // removing the node flushes it
 			return 0, err

@@ -260,10 +260,11 @@ type disks struct {
 	forwards map[fsm.VolumeID]net.Listener
 	open     map[fsm.VolumeID]uint64
 	servers  map[fsm.VolumeID]*exec.Cmd
-	closed   []string               // "vol-…/generation", in order
-	refuse   error                  // the error that Attach returns
-	refusal  int                    // how often Attach has returned it
-	sizes    map[fsm.VolumeID]int64 // bytes that Attach gives a volume, where the test wants more than the guest
+	closed   []string                   // "vol-…/generation", in order
+	refuse   error                      // the error that Attach returns
+	refusal  int                        // how often Attach has returned it
+	sizes    map[fsm.VolumeID]int64     // bytes that Attach gives a volume, where the test wants more than the guest
+	freeze   func(fsm.SnapshotID) error // takes a snapshot
 }
 
 func (d *disks) Attach(ctx context.Context, id fsm.VolumeID, generation uint64) (socket, export string, err error) {
@@ -322,6 +323,8 @@ func (d *disks) Attach(ctx context.Context, id fsm.VolumeID, generation uint64) 
 		time.Sleep(5 * time.Millisecond)
 	}
 }
+
+func (d *disks) Freeze(_ context.Context, id fsm.SnapshotID) error { return d.freeze(id) }
 
 // own lets the guest's user open a socket.
 func (d *disks) own(socket string) error {

@@ -69,6 +69,8 @@ func attachable(d *fsm.Draft, n fsm.Interface, i fsm.Instance, device int) error
 		return ErrInterfaceInUse(n.ID)
 	case i.State != fsm.InstanceRunning && i.State != fsm.InstanceStopped:
 		return base.Bad("IncorrectState", "Instance '%s' is not 'running'.", i.ID)
+	case i.Runs() && i.Hardware.E1000:
+		return errNoHotPlug(i.ID)
 	case subnet.Zone != i.Zone:
 		return base.Bad(base.CodeCombination, "You may not attach a network interface to an instance if they are not in the same availability zone")
 	}
@@ -82,6 +84,11 @@ func attachable(d *fsm.Draft, n fsm.Interface, i fsm.Instance, device int) error
 		return err
 	}
 	return joinsNode(d, n, i)
+}
+
+func errNoHotPlug(id fsm.InstanceID) error {
+	return base.Bad("IncorrectState",
+		"Instance '%s' has e1000 network interfaces, which cannot be hot-plugged. Stop it first.", id)
 }
 
 // CheckDevices refuses more interfaces than an instance type can have, a device index that none can have, and an interface with more
@@ -129,6 +136,8 @@ func (s *Service) DetachNetworkInterface(ctx context.Context, c *principal.Calle
 			return base.Bad("OperationNotPermitted", "The network interface at device index 0 and networkCard index 0 cannot be detached.")
 		case !i.Runs():
 			n.Detach()
+		case i.Hardware.E1000:
+			return errNoHotPlug(i.ID)
 		case n.State == fsm.Detaching && (n.Forced || !force):
 			return nil // it is asked for already
 		default:

@@ -60,7 +60,7 @@ func (e *execution) targets(v *fsm.View) (out []target) {
 		for _, x := range fsm.VolumesOf(v, id) {
 			boots := x.Attachment.Device == i.RootDevice
 			switch {
-			case boots && aws.ToBool(p.ExcludeBootVolume):
+			case x.InCDROM(), boots && aws.ToBool(p.ExcludeBootVolume):
 			case !boots && tagged(fsm.TagsOf(v, string(x.ID)), p.ExcludeDataVolumeTags):
 				t.without = append(t.without, string(x.ID))
 			default:

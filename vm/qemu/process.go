@@ -44,6 +44,8 @@ type Command struct {
 	Taps   []*os.File // of the interfaces, in their order; the caller closes them
 	TPM    *os.File   // leads to swtpm, if the guest has a TPM; likewise
 	Log    string     // file for QEMU's output
+
+	AgentSocket string // path on which QEMU listens for the guest agent's client; empty: none
 }
 
 // Start starts a guest in its own session, so that it outlives this process. The QMP socket is listening when Start
@@ -57,6 +59,14 @@ func Start(c Command) (*Process, error) {
 	files := append([]*os.File{socket}, c.Taps...)
 	if c.TPM != nil {
 		files = append(files, c.TPM)
+	}
+	if c.AgentSocket != "" {
+		agent, err := listen(c.AgentSocket)
+		if err != nil {
+			return nil, err
+		}
+		defer agent.Close() //nolint:errcheck // QEMU has its own descriptor
+		files = append(files, agent)
 	}
 	return Spawn(slices.Concat(c.Wrap, []string{c.Binary}, c.Args), c.Log, files...)
 }

@@ -35,7 +35,7 @@ const MaxDisks = 24
 // File descriptors that a guest's process inherits besides the standard ones.
 const (
 	qmpFD = 3 // the listening QMP socket
-	tapFD = 4 // the first tap; the others follow, and then the connection to swtpm
+	tapFD = 4 // the first tap; the others follow, then the connection to swtpm and the guest agent's socket
 )
 
 // SerialRing is the id of the ring buffer with the guest's serial console, for ringbuf-read. RingSize is its size in
@@ -72,6 +72,10 @@ type Spec struct {
 	Sandbox  bool
 	Machine  string // QEMU's name of the machine type; empty: the newest
 	Incoming bool   // the guest comes from another QEMU, whose devices are in the same places
+
+	SATA, E1000 bool // instead of virtio
+	CDROM       bool // the guest has CD-ROM drives
+	GuestAgent  bool // it has the channel for qemu-ga, which Command.AgentSocket leads to
 }
 
 // Disk is a volume that an NBD server on this host serves.
@@ -81,6 +85,7 @@ type Disk struct {
 	Socket string
 	Export string
 	Port   string // id of its hot-plug port; empty: the one in its place
+	Drive  string // id of the CD-ROM drive whose medium it is; empty for a hard disk
 }
 
 // UUID returns the guest's UUID. It is derived from the name and has the prefix by which guests recognise EC2.
@@ -100,15 +105,15 @@ func (s Spec) Args() ([]string, error) {
 	s.smbios(&a)
 	s.ports(&a)
 	s.addNICPorts(&a)
-	for i, d := range s.Disks {
-		a.add("-blockdev", d.node())
-		device := d.device(cmp.Or(d.Port, port(i)))
-		if i == 0 {
-			device["bootindex"] = 1
-		}
-		a.add("-device", object(device))
+	s.addDisks(&a)
+	if s.E1000 {
+		s.addE1000s(&a)
+	} else {
+		s.addNICs(&a)
 	}
-	s.addNICs(&a)
+	if s.GuestAgent {
+		s.guestAgent(&a)
+	}
 	s.addGPUs(&a)
 	if s.TPM {
 		s.tpm(&a)
@@ -129,6 +134,42 @@ func (s Spec) Args() ([]string, error) {
 		a.add("-incoming", "defer", "-S") // the guest stays paused until the instance belongs to this node
 	}
 	return a, nil
+}
+
+func (s Spec) addDisks(a *args) {
+	n := 0
+	for _, d := range s.Disks {
+		a.add("-blockdev", d.node())
+		if d.Drive != "" {
+			continue
+		}
+		device := d.device(cmp.Or(d.Port, port(n)))
+		if s.SATA {
+			device = d.sataDevice(a, n)
+		}
+		if n == 0 {
+			device["bootindex"] = 1
+		}
+		a.add("-device", object(device))
+		n++
+	}
+	if s.CDROM {
+		s.addCDROMs(a)
+	}
+}
+
+// AgentChannel is the id of the guest agent's character device.
+const AgentChannel = "qga"
+
+// guestAgent adds the serial port by whose name guests know to start qemu-ga.
+func (s Spec) guestAgent(a *args) {
+	fd := tapFD + len(s.NICs)
+	if s.TPM {
+		fd++
+	}
+	a.add("-chardev", fmt.Sprintf("socket,id=%s,fd=%d,server=on,wait=off", AgentChannel, fd))
+	a.add("-device", "virtio-serial-pci,id=channels,max_ports=2,bus=pcie.0,addr=0x7")
+	a.add("-device", "virtserialport,bus=channels.0,nr=1,name=org.qemu.guest_agent.0,chardev="+AgentChannel)
 }
 
 // tpm adds the TPM. On x86_64 it has the interface CRB, as NitroTPM does. For arm64, QEMU has only TIS.
@@ -156,6 +197,8 @@ func (s Spec) check() error {
 		return fmt.Errorf("%w: architecture %q", ErrSpec, s.Arch)
 	case s.Arch == ARM && s.Firmware.Code == "":
 		return fmt.Errorf("%w: arm64 requires UEFI boot", ErrSpec)
+	case s.Arch == ARM && (s.SATA || s.E1000 || s.CDROM):
+		return fmt.Errorf("%w: SATA, e1000 and CD-ROM drives require x86_64", ErrSpec)
 	case s.VCPUs < 1 || s.Memory < 1:
 		return fmt.Errorf("%w: %d vCPUs, %d MiB", ErrSpec, s.VCPUs, s.Memory)
 	case len(s.Disks) > MaxDisks:
@@ -244,10 +287,14 @@ func port(n int) string { return "port" + strconv.Itoa(n) }
 
 // Node returns the arguments of blockdev-add for the disk.
 func (d Disk) Node() map[string]any {
-	return map[string]any{
+	node := map[string]any{
 		"node-name": d.Name, "driver": "nbd", "discard": "unmap", "reconnect-delay": reconnectDelay,
 		"server": map[string]any{"type": "unix", "path": d.Socket}, "export": d.Export,
 	}
+	if d.Drive != "" {
+		node["read-only"] = true
+	}
+	return node
 }
 
 func (d Disk) node() string { return object(d.Node()) }
