@@ -35,8 +35,8 @@ archive() { # archive ARCH TREE
 }
 
 package() { # package KIND ARCH TREE
-  local qemu_deb='qemu-system-x86, ovmf, seabios' qemu_rpm='qemu-system-x86-core, edk2-ovmf, seabios-bin, ipxe-roms-qemu' zsh=vendor-completions
-  if [ "$2" = arm64 ]; then qemu_deb='qemu-system-arm, qemu-efi-aarch64' qemu_rpm='qemu-system-aarch64-core, edk2-aarch64, ipxe-roms-qemu'; fi
+  local qemu_deb='qemu-system-x86, ovmf, seabios' qemu_rpm='qemu-kvm-core, edk2-ovmf, seabios-bin, ipxe-roms-qemu' zsh=vendor-completions
+  if [ "$2" = arm64 ]; then qemu_deb='qemu-system-arm, qemu-efi-aarch64' qemu_rpm='qemu-kvm-core, edk2-aarch64, ipxe-roms-qemu'; fi
   if [ "$1" = rpm ]; then zsh=site-functions; fi
   sed -e "s|@ARCH@|$2|; s|@VERSION@|$version|; s|@DATE@|$date|; s|@TREE@|$3|; s|@ZSH@|$zsh|; s|@DEB_QEMU@|$qemu_deb|; s|@RPM_QEMU@|$qemu_rpm|" \
     packaging/nfpm.yaml >"$work/nfpm.yaml"

@@ -22,7 +22,6 @@ import (
 	"hive/internal/supervise"
 	"hive/internal/tick"
 	"hive/vm/cgroup"
-	"hive/vm/qemu"
 )
 
 // Group is the Raft group "control".
@@ -131,6 +130,7 @@ type Agent struct {
 
 // host describes how guests run on this node.
 type host struct {
+	binary  string // the QEMU that was probed
 	accel   string // empty until the probe has ended
 	why     string
 	sandbox bool // QEMU may make only some system calls
@@ -177,7 +177,7 @@ func New(cfg Config) (*Agent, error) {
 // Run manages the instances until ctx ends, and leaves the guests running. It may be called once.
 func (a *Agent) Run(ctx context.Context) error {
 	// Guests that already run need not wait for the probe.
-	a.workers.Go(func() { supervise.Loop(ctx, worker, a.probe) })
+	a.workers.Go(func() { supervise.Loop(ctx, worker, func(ctx context.Context) { a.probe(ctx, a.detect) }) })
 	a.catchUp(ctx)
 	a.mu.Lock()
 	a.life = ctx
@@ -215,37 +215,6 @@ func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):
-	}
-}
-
-// probe finds out whether guests can use KVM.
-func (a *Agent) probe(ctx context.Context) {
-	h := host{accel: a.cfg.Accel, why: "as configured"}
-	binary, err := qemu.FindEmulator(qemu.HostArch())
-	switch {
-	case err != nil:
-		h.accel, h.why = qemu.TCG, err.Error()
-	case h.accel == "":
-		h.accel, h.why = qemu.Probe(ctx, binary)
-	}
-	if err == nil {
-		if err = a.confinement(ctx, binary, &h); err != nil {
-			h.why += "; QEMU is not fully sandboxed: see the log" // for hive status
-		}
-	}
-	if ctx.Err() != nil {
-		return
-	}
-	a.mu.Lock()
-	a.host = h
-	a.mu.Unlock()
-	close(a.probed)
-	a.cfg.Log.Info("instances use "+h.accel, "why", h.why, "sandbox", h.sandbox, "jail", h.jail)
-	if err != nil {
-		a.cfg.Log.Warn("QEMU is not fully sandboxed", "cause", err)
-	}
-	if err := a.cgroups.Check(); err != nil {
-		a.cfg.Log.Warn("a busy instance can slow down the others", "cause", err)
 	}
 }
 

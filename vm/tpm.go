@@ -115,13 +115,13 @@ func (g *guest) startTPM(spec qemu.Spec, args func(state string) []string, conn 
 	if err != nil {
 		return err
 	}
-	state, err := swtpm.StateOption(g.file(tpmDir))
-	if err != nil {
-		return fmt.Errorf("%w: %w", qemu.ErrSpec, err)
-	}
-	wrap, err := g.confineTPM()
+	wrap, dir, err := g.confineTPM()
 	if err != nil {
 		return err
+	}
+	state, err := swtpm.StateOption(dir)
+	if err != nil {
+		return fmt.Errorf("%w: %w", qemu.ErrSpec, err)
 	}
 	g.tpm, err = qemu.Spawn(slices.Concat(g.limit(wrap, spec), []string{binary}, args(state)), g.file(tpmLogFile), conn)
 	return err
@@ -136,30 +136,45 @@ func (g *guest) unplugTPM(ctx context.Context) error {
 	return endTPM(ctx, g.dir)
 }
 
-// confineTPM returns the words before swtpm's command line, and gives swtpm's user the state.
-func (g *guest) confineTPM() ([]string, error) {
+// confineTPM returns the words before swtpm's command line and its path to the state, which it gives to its user.
+func (g *guest) confineTPM() (wrap []string, inside string, err error) {
 	if !g.a.jails() {
-		return g.a.cfg.Wrap, nil
+		return g.a.cfg.Wrap, g.file(tpmDir), nil
 	}
 	user, dir := tpmUserOf(g.id), g.file(tpmDir)
 	if err := os.Lchown(filepath.Join(dir, swtpm.StateFile), user, user); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
+		return nil, "", err
 	}
 	if err := os.Chown(dir, user, user); err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	return g.a.wrapIn(jail.Jail{User: user, Paths: []string{dir}})
+	inside = swtpm.JailedDir(dir)
+	wrap, err = g.a.wrapIn(jail.Jail{User: user, Moved: map[string]string{inside: dir}})
+	return wrap, inside, err
 }
 
 // endTPM ends the swtpm of the instance with this directory, if there is one. It has written all that it has confirmed to the guest.
 func endTPM(ctx context.Context, dir string) error {
 	dir = filepath.Join(dir, tpmDir)
-	state, err := swtpm.StateOption(dir)
-	if _, missing := os.Stat(dir); err != nil || errors.Is(missing, fs.ErrNotExist) {
-		return nil //nolint:nilerr // none was ever started
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return nil // none was ever started
 	}
-	p, err := qemu.FindByOption("--tpmstate", state)
+	p, err := findTPM(dir)
 	return end(ctx, p, err)
+}
+
+// findTPM returns the swtpm with a state directory, whether or not it is jailed, or qemu.ErrGone.
+func findTPM(dir string) (*qemu.Process, error) {
+	for _, seen := range []string{swtpm.JailedDir(dir), dir} {
+		state, err := swtpm.StateOption(seen)
+		if err != nil {
+			break // none can have been started
+		}
+		if p, err := qemu.FindByOption("--tpmstate", state); !errors.Is(err, qemu.ErrGone) {
+			return p, err
+		}
+	}
+	return nil, qemu.ErrGone
 }
 
 // keepTPM saves the state of the TPM if it has changed, and empties swtpm's log if a guest has made it long.

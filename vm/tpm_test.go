@@ -24,11 +24,7 @@ func (w *world) tpmDir() string { return filepath.Join(w.cfg.Dir, string(instanc
 // tpmPID returns the process id of the instance's swtpm, or 0.
 func (w *world) tpmPID() int {
 	w.t.Helper()
-	state, err := swtpm.StateOption(w.tpmDir())
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	p, err := qemu.FindByOption("--tpmstate", state)
+	p, err := findTPM(w.tpmDir())
 	if errors.Is(err, qemu.ErrGone) {
 		return 0
 	}
@@ -72,6 +68,10 @@ func TestATPMIsConfinedOutlivesTheDaemonAndEndsWithItsInstance(t *testing.T) {
 	if w.agent.jails() {
 		if user := tpmUserOf(instance); user == UserOf(instance) || !strings.Contains(string(status), fmt.Sprintf("Uid:\t%d\t", user)) {
 			t.Errorf("swtpm is not a user of its own:\n%s", status)
+		}
+		line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+		if !bytes.Contains(line, []byte("dir=/var/lib/swtpm/")) {
+			t.Errorf("swtpm's AppArmor profile does not permit the directory in %q, %v", line, err)
 		}
 		for who, path := range map[int]string{pid: w.cfg.RunDir, w.pid(): w.tpmDir()} {
 			if _, err := os.Stat(fmt.Sprintf("/proc/%d/root%s", who, path)); !errors.Is(err, os.ErrNotExist) {

@@ -24,6 +24,8 @@ type Jail struct {
 	// Devices are character devices that it may open. It gets files of its own for them, so those of the host stay root's.
 	Devices []string `json:"devices,omitempty"`
 	Locked  uint64   `json:"locked,omitempty"` // bytes of memory that it may lock; 0: as many as its parent
+	// Moved maps paths in the jail to the directories of the host that appear there.
+	Moved map[string]string `json:"moved,omitempty"`
 }
 
 // programs has the directories with the host's programs and their libraries, and the files by which they are found. Not every host has all.
@@ -79,13 +81,18 @@ func (j Jail) build() error {
 		return fmt.Errorf("%s: %w", j.Root, err)
 	}
 	for _, path := range programs {
-		err := j.show(path)
+		err := j.show(path, path)
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 	}
 	for _, path := range j.Paths {
-		if err := j.show(path); err != nil {
+		if err := j.follow(path); err != nil {
+			return err
+		}
+	}
+	for inside, path := range j.Moved {
+		if err := j.show(path, inside); err != nil {
 			return err
 		}
 	}
@@ -116,13 +123,31 @@ func (j Jail) give(path string) error {
 	return os.Chown(at, j.User, j.User)
 }
 
-// show mounts a path of the host at the same place in the jail.
-func (j Jail) show(path string) error {
+// follow shows a path at the same place in the jail. For a symbolic link, it also shows the target.
+func (j Jail) follow(path string) error {
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
 	info, err := os.Lstat(path)
 	if err != nil {
 		return err
 	}
-	at := filepath.Join(j.Root, path)
+	if info.Mode()&os.ModeSymlink != 0 {
+		if _, err := os.Lstat(filepath.Join(j.Root, path)); err == nil { // the link came with its directory
+			path = target
+		}
+	}
+	return j.show(target, path)
+}
+
+// show mounts a path of the host at a path inside the jail.
+func (j Jail) show(path, inside string) error {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return err
+	}
+	at := filepath.Join(j.Root, inside)
 	if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil {
 		return err
 	}

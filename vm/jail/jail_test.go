@@ -4,6 +4,7 @@ package jail
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -82,5 +83,21 @@ func TestAProgramSeesOnlyWhatItNeeds(t *testing.T) {
 	}
 	if left, err := os.ReadDir(filepath.Join(dir, "root")); err != nil || len(left) > 0 {
 		t.Errorf("%v is left on the host, %v", left, err)
+	}
+}
+
+// RPM distributions install firmware as links, in a directory that the jail already shows.
+func TestLinksLeadToTheirTargets(t *testing.T) {
+	shown, hidden := t.TempDir(), t.TempDir()
+	target, inShown, inHidden := filepath.Join(hidden, "code"), filepath.Join(shown, "link"), filepath.Join(hidden, "link")
+	words, err := Jail{User: 1879048195, Root: t.TempDir(), Paths: []string{shown, inShown, inHidden}}.Words()
+	err = errors.Join(err, os.Chmod(shown, 0o755), os.WriteFile(target, []byte("uefi "), 0o644),
+		os.Symlink(target, inShown), os.Symlink("code", inHidden))
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command(os.Args[0], append(words, "/bin/cat", inShown, inHidden)...).CombinedOutput()
+	if err != nil || string(out) != "uefi uefi " {
+		t.Errorf("%q, %v", out, err)
 	}
 }

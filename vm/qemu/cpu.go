@@ -63,13 +63,22 @@ func CheckBaseline(ctx context.Context, binary, accel, baseline string) error {
 	}
 	spec := Spec{Arch: X86, Accel: accel, CPU: CPU{Baseline: baseline}}
 	cmd := exec.CommandContext(ctx, binary, "-no-user-config", "-nodefaults", "-S", "-display", "none",
-		"-accel", accel, "-cpu", spec.cpu(), "-monitor", "stdio")
+		"-machine", "q35", "-accel", accel, "-cpu", spec.cpu(), "-monitor", "stdio")
 	cmd.Stdin = strings.NewReader("quit\n")
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	if err := cmd.Run(); err != nil {
-		first, _, _ := strings.Cut(stderr.String(), "\n")
-		return fmt.Errorf("%w: %s", err, first)
+		return fmt.Errorf("%w: %s", err, firstProblem(stderr.String()))
 	}
 	return nil
+}
+
+// firstProblem returns QEMU's first message that is not about a deprecation. RHEL's QEMU prints one for qemu64.
+func firstProblem(output string) string {
+	for line := range strings.Lines(output) {
+		if !strings.Contains(line, "is deprecated") {
+			return strings.TrimSpace(line)
+		}
+	}
+	return ""
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -20,7 +21,7 @@ var (
 // variables.
 type Firmware struct {
 	Code, Vars string
-	Secure     bool // it enforces Secure Boot once keys are enrolled. The template then has Microsoft's
+	Secure     bool // it enforces Secure Boot once keys are enrolled
 }
 
 // firmwares lists where distributions install UEFI, the preferred ones first. Builds with Secure Boot are only for
@@ -31,19 +32,24 @@ var firmwares = map[string][]Firmware{ //nolint:gochecknoglobals // a table, nev
 		{Code: "/usr/share/OVMF/OVMF_CODE.fd", Vars: "/usr/share/OVMF/OVMF_VARS.fd"},       // Debian 11, Ubuntu 20.04
 		{Code: "/usr/share/edk2/ovmf/OVMF_CODE.fd", Vars: "/usr/share/edk2/ovmf/OVMF_VARS.fd"},
 		{Code: "/usr/share/edk2/x64/OVMF_CODE.4m.fd", Vars: "/usr/share/edk2/x64/OVMF_VARS.4m.fd"},
+		{Code: "/usr/share/qemu/ovmf-x86_64-4m-code.bin", Vars: "/usr/share/qemu/ovmf-x86_64-4m-vars.bin"}, // SUSE
+		// Some releases of RHEL have only this build. It needs SMM, but boots anything with these empty variables.
+		{Code: "/usr/share/edk2/ovmf/OVMF_CODE.secboot.fd", Vars: "/usr/share/edk2/ovmf/OVMF_VARS.fd", Secure: true},
 	},
 	ARM: {
 		{Code: "/usr/share/AAVMF/AAVMF_CODE.no-secboot.fd", Vars: "/usr/share/AAVMF/AAVMF_VARS.fd"},
 		{Code: "/usr/share/AAVMF/AAVMF_CODE.fd", Vars: "/usr/share/AAVMF/AAVMF_VARS.fd"},
 		{Code: "/usr/share/edk2/aarch64/QEMU_EFI-pflash.raw", Vars: "/usr/share/edk2/aarch64/vars-template-pflash.raw"},
+		{Code: "/usr/share/qemu/aavmf-aarch64-code.bin", Vars: "/usr/share/qemu/aavmf-aarch64-vars.bin"}, // SUSE
 	},
 }
 
-// secureFirmwares are the builds with Secure Boot.
+// secureFirmwares are the builds with Secure Boot, with templates that have Microsoft's keys.
 var secureFirmwares = map[string][]Firmware{ //nolint:gochecknoglobals // a table, never written
 	X86: {
 		{Code: "/usr/share/OVMF/OVMF_CODE_4M.secboot.fd", Vars: "/usr/share/OVMF/OVMF_VARS_4M.ms.fd"},
 		{Code: "/usr/share/edk2/ovmf/OVMF_CODE.secboot.fd", Vars: "/usr/share/edk2/ovmf/OVMF_VARS.secboot.fd"},
+		{Code: "/usr/share/qemu/ovmf-x86_64-smm-ms-code.bin", Vars: "/usr/share/qemu/ovmf-x86_64-smm-ms-vars.bin"},
 	},
 	ARM: {{Code: "/usr/share/AAVMF/AAVMF_CODE.ms.fd", Vars: "/usr/share/AAVMF/AAVMF_VARS.ms.fd"}},
 }
@@ -71,11 +77,13 @@ func SecureArchs() []string {
 
 func firstOf(list []Firmware, arch string) (Firmware, error) {
 	for _, f := range list {
-		if exists(f.Code) && exists(f.Vars) {
+		// A link can lead through directories that the guest's jail lacks, such as /etc/alternatives.
+		if code, err := filepath.EvalSymlinks(f.Code); err == nil && exists(f.Vars) {
+			f.Code = code
 			return f, nil
 		}
 	}
-	pkg := map[string]string{X86: "ovmf", ARM: "qemu-efi-aarch64"}[arch]
+	pkg := map[string]string{X86: "ovmf or edk2-ovmf", ARM: "qemu-efi-aarch64 or edk2-aarch64"}[arch]
 	return Firmware{}, fmt.Errorf("%w: install the package %s", ErrNoFirmware, pkg)
 }
 
@@ -102,13 +110,20 @@ func exists(file string) bool {
 
 // FindEmulator returns the path of this host's QEMU for an architecture. ErrNoEmulator names the package that
 // provides it.
-func FindEmulator(arch string) (string, error) {
+func FindEmulator(arch string) (string, error) { return findEmulator(arch, "/usr/libexec/qemu-kvm") }
+
+// findEmulator falls back to native, the only QEMU of RHEL and its rebuilds, which runs the host's architecture.
+func findEmulator(arch, native string) (string, error) {
 	name := map[string]string{X86: "qemu-system-x86_64", ARM: "qemu-system-aarch64"}[arch]
 	pkg := map[string]string{X86: "qemu-system-x86", ARM: "qemu-system-arm"}[arch]
 	if name == "" {
 		return "", fmt.Errorf("%w: architecture %q", ErrSpec, arch)
 	}
 	path, err := exec.LookPath(name)
+	if err != nil && arch == HostArch() {
+		path, err = exec.LookPath(native)
+		pkg += " or qemu-kvm-core"
+	}
 	if err != nil {
 		return "", fmt.Errorf("%w: %s (package %s)", ErrNoEmulator, name, pkg)
 	}

@@ -37,7 +37,14 @@ func specs() map[string]Spec {
 	trusted := uefi
 	trusted.TPM, trusted.Firmware.Secure = true, true
 	trusted.GPUs = []vfio.Device{{Functions: []string{"/sys/devices/0000:01:00.0", "/sys/devices/0000:01:00.1"}, Group: "/dev/vfio/1", Memory: 32<<30 + 48<<20}}
-	return map[string]Spec{"tpm-secure-gpu": trusted, "bios-tcg": bios, "uefi-kvm": uefi, "bare": bare, "arm64-tcg": arm}
+	emulated, medium := uefi, disk("f2")
+	medium.Drive = CDROM(1)
+	emulated.Disks = []Disk{disk("f0"), medium, disk("f1")}
+	emulated.SATA, emulated.E1000, emulated.CDROM, emulated.GuestAgent, emulated.TPM = true, true, true, true, true
+	return map[string]Spec{
+		"tpm-secure-gpu": trusted, "bios-tcg": bios, "uefi-kvm": uefi, "bare": bare, "arm64-tcg": arm,
+		"sata-e1000-cdrom": emulated,
+	}
 }
 
 func TestCommandLinesAreAsAgreed(t *testing.T) {

@@ -34,6 +34,10 @@ func Find() (string, error) {
 	return path, nil
 }
 
+// JailedDir returns the path at which a jailed swtpm sees a state directory. swtpm's AppArmor profile permits
+// /var/lib/swtpm but not Hive's directory, and AppArmor judges paths as the process sees them.
+func JailedDir(dir string) string { return filepath.Join("/var/lib/swtpm", dir) }
+
 // StateOption returns the word by which a command line names the directory of the state. It identifies the process.
 func StateOption(dir string) (string, error) {
 	if strings.Contains(dir, ",") { // swtpm has no way to escape one
