@@ -30,7 +30,7 @@ var ec2Golden = func() []Command {
 
 // added lists fields that records got after the first release. Commands of that time never write them, so their bytes are without them.
 var added = map[string][]string{
-	"Instance":        {"Unstopped", "NameA", "NameAAAA", "NamedByID", "Detailed", "StaysDown", "PlacementGroup", "Partition", "CapacityReservation", "CapacityPreference", "CapacityTarget", "Standard", "CPU", "TPM", "SecureBoot", "GPUs", "Devices"},
+	"Instance":        {"Unstopped", "NameA", "NameAAAA", "NamedByID", "Detailed", "StaysDown", "PlacementGroup", "Partition", "CapacityReservation", "CapacityPreference", "CapacityTarget", "Standard", "CPU", "TPM", "SecureBoot", "Hardware", "GPUs", "Devices"},
 	"NodeCapacity":    {"GPUs"},
 	"ModifyInstance":  {"GPUs"},
 	"MetadataOptions": {"Six"},
@@ -52,7 +52,7 @@ var added = map[string][]string{
 	"ModifyVolume": {"Multi"},
 
 	"Volume":         {"Modification", "AutoEnableIO", "Key", "Move", "Moves", "Fast", "Multi", "Others", "Shares", "RecycledBy"},
-	"Snapshot":       {"Key", "Public", "Users", "Lock", "Recoded", "Set", "Fast", "RecycledBy"},
+	"Snapshot":       {"Key", "Public", "Users", "Lock", "Recoded", "Set", "Fast", "RecycledBy", "AfterShutdown"},
 	"DeleteSnapshot": {"Now", "Recycle"},
 	"DeleteVolume":   {"Recycle"},
 	"Cluster":        {"Level", "Era", "Restored"},

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -22,7 +23,8 @@ func vocabularyNow(t *testing.T) map[string]string {
 		out[fmt.Sprint(kind)] = fieldsOf(t, reflect.TypeOf(row.New()))
 	}
 	for name, table := range decided {
-		out["table "+name] = fieldsOf(t, table.(interface{ recordType() reflect.Type }).recordType())
+		record := table.(interface{ recordType() reflect.Type }).recordType()
+		out["table "+name] = cmp.Or(fieldsOf(t, record), "()") // a record can be a plain value
 	}
 	return out
 }

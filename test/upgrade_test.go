@@ -68,6 +68,13 @@ func TestARollingUpgradeFromTheLastRelease(t *testing.T) {
 	objects.stop()
 	objects.verify(t)
 	writer.verify(t)
+
+	// The target must leave out the devices that only newer guests have.
+	boot := l.on(t, id, bootID)
+	mustHive(t, "instance", "migrate", id, "--hive-dir", l.Nodes[0].Dir)
+	if now := l.on(t, id, bootID); now != boot {
+		t.Error("the guest of the last release rebooted when it migrated")
+	}
 	l.endLast(t, id)
 }
 

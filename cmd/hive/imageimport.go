@@ -22,6 +22,7 @@ import (
 
 type importOptions struct {
 	imageTarget
+	hardware    hardwareOptions
 	checksum    download.Checksum
 	rootDevice  string
 	publication *admin.ImagePublication
@@ -64,7 +65,7 @@ Examples:
 			&cli.StringFlag{Name: "checksum", Usage: "expected `DIGEST` of the file: sha256:HEX or sha512:HEX"},
 			&cli.StringFlag{Name: "root-device-name", Value: "/dev/sda1", Usage: "root `DEVICE`: /dev/sda1 or /dev/xvda",
 				Destination: &o.rootDevice},
-		}, publisherFlags(), o.imageTarget.flags()),
+		}, o.hardware.flags(), publisherFlags(), o.imageTarget.flags()),
 		Action: func(c *cli.Context) error { return runImageImport(c, o) },
 	}
 }
@@ -109,6 +110,9 @@ func runImageImport(c *cli.Context, o importOptions) error {
 		return usagef("invalid --boot-mode %s: arm64 requires %s", bootBIOS, bootUEFI)
 	case o.boot == bootBIOS && (o.tpm || o.secure):
 		return usagef("--tpm and --secure-boot require boot mode %s", bootUEFI)
+	}
+	if err := o.hardware.check(o.arch); err != nil {
+		return err
 	}
 	if o.secure {
 		var err error
@@ -229,7 +233,7 @@ func (i imageClient) register(ctx context.Context, x importedImage, o importOpti
 	in := &ec2.RegisterImageInput{
 		Name: &x.Name, Architecture: types.ArchitectureValues(x.Arch), BootMode: types.BootModeValues(x.BootMode),
 		RootDeviceName: new(root), VirtualizationType: new("hvm"), EnaSupport: new(true),
-		Description: optional(o.description), UefiData: optional(o.uefiData),
+		Description: optional(o.description), UefiData: optional(o.uefiData), TagSpecifications: o.hardware.tags(),
 	}
 	for n, snapshot := range x.snapshots() {
 		device := root
