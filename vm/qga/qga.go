@@ -37,11 +37,15 @@ func Dial(ctx context.Context, socket string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{conn, bufio.NewReader(io.LimitReader(conn, maxInput))}
+	c := newConn(conn)
 	if err := c.sync(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("guest-sync-delimited: %w", err), c.Close())
 	}
 	return c, nil
+}
+
+func newConn(conn net.Conn) *Conn {
+	return &Conn{conn, bufio.NewReader(io.LimitReader(conn, maxInput))}
 }
 
 // Close closes the connection. Frozen file systems stay frozen.
