@@ -10,6 +10,7 @@ const pages = [
 	'/volumes',
 	'/volumes?tab=snapshots',
 	'/images',
+	'/isos',
 	'/key-pairs',
 	'/networks',
 	'/networks?tab=addresses',

@@ -123,7 +123,7 @@ async function imageOf(id: string, progress: (percent: number) => void): Promise
 }
 
 // uploaded waits for the end of an upload.
-function uploaded(file: File): Promise<void> {
+export function uploaded(file: File): Promise<void> {
 	return new Promise((done, fail) => {
 		const check = () => {
 			const u = uploads.get().findLast((x) => x.file === file);

@@ -1,12 +1,13 @@
 import { ArrowRightLeft, Cpu, Disc3, Shield, UserCog } from 'lucide-preact';
 import { useState } from 'preact/hooks';
 import type { Ec2Instance, Instance as Placed } from '../api.gen';
+import { Drives } from '../iso/drives';
 import { attempt, operate, session } from '../lib/api';
 import { apply, change } from '../lib/changes';
 import { time } from '../lib/format';
 import { useLoad } from '../lib/load';
 import { path } from '../lib/router';
-import { instances, words } from '../text';
+import { instances, iso, words } from '../text';
 import { Button, Card, Copied, Facts, Failure, Loading, Page, State } from '../ui/basic';
 import { Table } from '../ui/table';
 import { Tabs } from '../ui/tabs';
@@ -75,6 +76,7 @@ export function Instance({ id }: { id: string }) {
 					{ id: 'about', name: instances.about, show: () => <About i={i} node={node} reload={found.reload} /> },
 					{ id: 'console', name: instances.console, show: () => <Console id={id} running={running} /> },
 					{ id: 'screen', name: instances.screen, show: () => <Screen id={id} running={running} /> },
+					{ id: 'cd-rom', name: iso.cdrom, show: () => <Drives i={i} /> },
 					{ id: 'snapshots', name: instances.snapshots, show: () => <Snapshots i={i} /> },
 					{
 						id: 'monitoring',

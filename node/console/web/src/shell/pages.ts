@@ -3,6 +3,7 @@ import {
 	Bell,
 	Boxes,
 	CalendarClock,
+	Disc,
 	Disc3,
 	Globe,
 	HardDrive,
@@ -22,7 +23,7 @@ import {
 } from 'lucide-preact';
 import type { ComponentType } from 'preact';
 import { Overview } from '../overview/page';
-import { shell } from '../text';
+import { iso, shell } from '../text';
 import { lazy } from '../ui/lazy';
 
 // PageEntry is a top-level page. The router, the navigation and the search all read this table.
@@ -51,6 +52,7 @@ export const pageGroups: { name?: string; pages: PageEntry[] }[] = [
 		pages: [
 			page('instances', shell.instances, Server, () => import('../instances/page')),
 			page('images', shell.images, Disc3, () => import('../instances/images')),
+			page('isos', iso.title, Disc, () => import('../iso/page')),
 			page('key-pairs', shell.keyPairs, KeyRound, () => import('../instances/keypairs')),
 			page('auto-scaling', shell.autoScaling, Scaling, () => import('../services/autoscaling')),
 		],

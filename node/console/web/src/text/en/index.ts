@@ -3,6 +3,7 @@ export { cluster, maintenance, pools } from './cluster';
 export { words } from './common';
 export { images } from './images';
 export { instances } from './instances';
+export { iso } from './iso';
 export { networks } from './networks';
 export { objects } from './objects';
 export { overview } from './overview';
