@@ -126,7 +126,9 @@ func mediaChange(t *testing.T, l *lab, id string) {
 	list, err := hive(t, "iso", "list", "--hive-dir", l.Nodes[0].Dir)
 	must(t, err)
 	volume := l.newVolume(t, &ec2.CreateVolumeInput{SnapshotId: new(regexp.MustCompile(`snap-\w+`).FindString(list))})
-	_, err = l.via(1).AttachVolume(soon(t), &ec2.AttachVolumeInput{VolumeId: &volume, InstanceId: &id, Device: new("/dev/sr0")})
+	_, err = l.via(1).AttachVolume(soon(t), &ec2.AttachVolumeInput{
+		VolumeId: &volume, InstanceId: &id, Device: new("/dev/sr0"),
+	})
 	must(t, err)
 	l.waitSh(t, id, "the new medium", "mount -t iso9660 -o ro /dev/sr0 /mnt; grep 'version 7' /mnt/driver.txt")
 }

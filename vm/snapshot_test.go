@@ -28,7 +28,9 @@ func (w *world) deferSnapshot(check func() error) *atomic.Bool {
 		taken.Store(true)
 		return w.group.Propose(w.t.Context(), &fsm.CompleteSnapshot{ID: id, Generation: 1})
 	}
-	w.propose(&fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "snap-1", Account: account, Volume: root, AfterShutdown: instance}})
+	w.propose(&fsm.CreateSnapshot{Snapshot: fsm.Snapshot{
+		ID: "snap-1", Account: account, Volume: root, AfterShutdown: instance,
+	}})
 	return &taken
 }
 
@@ -110,7 +112,9 @@ func TestOnlyGuestsStartedAfterAnUpgradeGetTheAgentsPort(t *testing.T) {
 }
 
 func TestAGuestWithEmulatedDevicesMigrates(t *testing.T) {
-	here, there := twoWorldsOf(t, func(i *fsm.Instance) { i.Hardware = fsm.Hardware{SATA: true, E1000: true, CDROM: true} })
+	here, there := twoWorldsOf(t, func(i *fsm.Instance) {
+		i.Hardware = fsm.Hardware{SATA: true, E1000: true, CDROM: true}
+	})
 	here.propose(&fsm.CreateVolume{Volume: fsm.Volume{
 		ID: extra, Account: account, Zone: "z1", Size: 1, Lineage: string(extra), Replicas: []fsm.NodeID{node},
 	}})
