@@ -46,7 +46,9 @@ func TestImagesInheritEmulatedDevicesButNoISO(t *testing.T) {
 	in.TagSpecifications = hardwareTags("sata")
 	installer, err := r.Client.RegisterImage(r.ctx, in)
 	r.ok(err)
-	_, err = r.Client.CreateTags(r.ctx, &sdk.CreateTagsInput{Resources: []string{*installer.ImageId}, Tags: hardwareTags("ide")[0].Tags})
+	_, err = r.Client.CreateTags(r.ctx, &sdk.CreateTagsInput{
+		Resources: []string{*installer.ImageId}, Tags: hardwareTags("ide")[0].Tags,
+	})
 	ec2test.WantCode(t, err, "InvalidParameterValue")
 
 	launch := func(image *string, want fsm.Hardware) *string {
@@ -84,12 +86,18 @@ func TestEmulatedDevicesChangeOnlyWhileStopped(t *testing.T) {
 	r.ok(err)
 	r.AMI = *image.ImageId
 	id, disk, medium := r.RunOn(0, "t3.nano"), r.volume(1), r.volume(1)
-	nic, err := r.Client.CreateNetworkInterface(r.ctx, &sdk.CreateNetworkInterfaceInput{SubnetId: str(string(r.instanceRecord(id).Subnet))})
+	nic, err := r.Client.CreateNetworkInterface(r.ctx, &sdk.CreateNetworkInterfaceInput{
+		SubnetId: str(string(r.instanceRecord(id).Subnet)),
+	})
 	r.ok(err)
 	var attachment *sdk.AttachNetworkInterfaceOutput
 	attach := func() (errs [3]error) {
-		_, errs[0] = r.Client.AttachVolume(r.ctx, &sdk.AttachVolumeInput{InstanceId: &id, VolumeId: &disk, Device: str("/dev/sdf")})
-		_, errs[1] = r.Client.AttachVolume(r.ctx, &sdk.AttachVolumeInput{InstanceId: &id, VolumeId: &medium, Device: str("/dev/sr0")})
+		_, errs[0] = r.Client.AttachVolume(r.ctx, &sdk.AttachVolumeInput{
+			InstanceId: &id, VolumeId: &disk, Device: str("/dev/sdf"),
+		})
+		_, errs[1] = r.Client.AttachVolume(r.ctx, &sdk.AttachVolumeInput{
+			InstanceId: &id, VolumeId: &medium, Device: str("/dev/sr0"),
+		})
 		attachment, errs[2] = r.Client.AttachNetworkInterface(r.ctx, &sdk.AttachNetworkInterfaceInput{
 			InstanceId: &id, NetworkInterfaceId: nic.NetworkInterface.NetworkInterfaceId, DeviceIndex: aws.Int32(1),
 		})
@@ -106,7 +114,9 @@ func TestEmulatedDevicesChangeOnlyWhileStopped(t *testing.T) {
 	r.ok(err)
 	_, err = r.Client.DetachVolume(r.ctx, &sdk.DetachVolumeInput{VolumeId: &disk})
 	ec2test.WantCode(t, err, "IncorrectState")
-	_, err = r.Client.DetachNetworkInterface(r.ctx, &sdk.DetachNetworkInterfaceInput{AttachmentId: attachment.AttachmentId})
+	_, err = r.Client.DetachNetworkInterface(r.ctx, &sdk.DetachNetworkInterfaceInput{
+		AttachmentId: attachment.AttachmentId,
+	})
 	ec2test.WantCode(t, err, "IncorrectState")
 	_, err = r.Client.DetachVolume(r.ctx, &sdk.DetachVolumeInput{VolumeId: &medium})
 	r.ok(err)
