@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the sources of the web console: types, and the rules of Biome.
+# Checks the sources of the web console: types, the rules of Biome, and that the flows submit every form.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 PATH="$PWD/.tools/node/bin:$PATH"
@@ -9,3 +9,5 @@ go run -buildvcs=false ./node/console/gen
 cd node/console/web
 node node_modules/typescript/bin/tsc
 node node_modules/@biomejs/biome/bin/biome ci --error-on-warnings .
+node buildtests.mjs
+node out/forms.js
