@@ -3,6 +3,7 @@ package doctor
 import (
 	"errors"
 	"fmt"
+	"hive/internal/vfs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -39,7 +40,8 @@ func disk(dir string) []Finding {
 	if err := unix.Statfs(at, &s); err != nil {
 		return []Finding{unknown("disk", fmt.Errorf("%s: %w", at, err))}
 	}
-	found := []Finding{fileSystem(dir, int64(s.Type)), space(dir, s.Bavail*uint64(s.Bsize), s.Blocks*uint64(s.Bsize))} //nolint:unconvert // differs by architecture
+	size := vfs.SpaceOf(s)
+	found := []Finding{fileSystem(dir, int64(s.Type)), space(dir, uint64(size.Free), uint64(size.Total))}
 	return append(found, tryOut(dir, at)...)
 }
 
