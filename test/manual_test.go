@@ -233,6 +233,7 @@ func (r *reader) disks() {
 		}
 		return err
 	})
+	r.run("hive start")
 	r.settled()
 }
 

@@ -38,7 +38,7 @@ func (d daemonClient) explain(err error) error {
 			d.dir, serviceDir)
 	}
 	if errors.Is(err, admin.ErrNotRunning) {
-		return fmt.Errorf("cannot connect to the daemon of the node in %s: start it with `hive run --hive-dir %s`, "+
+		return fmt.Errorf("cannot connect to the daemon of the node in %s: start it with `hive start --hive-dir %s`, "+
 			"or specify another directory with --hive-dir",
 			d.dir, d.dir)
 	}

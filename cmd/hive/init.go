@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -110,42 +111,54 @@ Examples:
   hive init --region ap-southeast-2 --az ap-southeast-2a --node node1 --nodes 3
   hive init --region eu-west-1 --cluster-name cloud.example.com --floating-address 192.0.2.10
   hive init --region eu-west-1 --nodes 1 --hive-dir /var/lib/hive --bind 10.0.0.1`,
-		Flags: append(slices.Concat(o.place.flags(), endpointFlags(&o.endpoint)),
-			&cli.IntFlag{Name: "nodes", Value: 1, Usage: "initial `NUMBER` of nodes", Destination: &o.nodes},
-			&cli.StringFlag{Name: "access-key", Usage: "root `ACCESS_KEY_ID` (default: random)", Destination: &o.accessKey},
-			&cli.StringFlag{Name: "secret-key", EnvVars: []string{"HIVE_SECRET_KEY"},
-				Usage: "root `SECRET_ACCESS_KEY` (default: random)", Destination: &o.secretKey},
-			&cli.StringFlag{Name: "account", Usage: "`ACCOUNT_ID`, 12 digits (default: random)", Destination: &o.account},
-			&cli.IntFlag{Name: "index-groups", Usage: "`NUMBER` of Raft groups for the object index", DefaultText: "1",
-				Destination: &o.groups},
-			&cli.IntFlag{Name: "partitions", Usage: "`NUMBER` of storage partitions, a power of two", DefaultText: "1024",
-				Destination: &o.parts},
-		),
+		Flags:  o.flags(),
 		Action: func(c *cli.Context) error { return runInit(c, o) },
 	}
 }
 
-func runInit(c *cli.Context, o initOptions) error {
-	if err := arguments(c, 0, 0); err != nil {
-		return err
-	}
+func (o *initOptions) flags() []cli.Flag {
+	return append(slices.Concat(o.place.flags(), endpointFlags(&o.endpoint)),
+		&cli.IntFlag{Name: "nodes", Value: 1, Usage: "initial `NUMBER` of nodes", Destination: &o.nodes},
+		&cli.StringFlag{Name: "access-key", Usage: "root `ACCESS_KEY_ID` (default: random)", Destination: &o.accessKey},
+		&cli.StringFlag{Name: "secret-key", EnvVars: []string{"HIVE_SECRET_KEY"},
+			Usage: "root `SECRET_ACCESS_KEY` (default: random)", Destination: &o.secretKey},
+		&cli.StringFlag{Name: "account", Usage: "`ACCOUNT_ID`, 12 digits (default: random)", Destination: &o.account},
+		&cli.IntFlag{Name: "index-groups", Usage: "`NUMBER` of Raft groups for the object index", DefaultText: "1",
+			Destination: &o.groups},
+		&cli.IntFlag{Name: "partitions", Usage: "`NUMBER` of storage partitions, a power of two", DefaultText: "1024",
+			Destination: &o.parts},
+	)
+}
+
+// prepare creates the data directory of a new cluster's first node.
+func (o *initOptions) prepare(c *cli.Context) (made bootstrap.Initialised, err error) {
 	if o.place.region == "" {
-		return usagef("--region is required for a new cluster, such as --region ap-southeast-2")
+		return made, usagef("--region is required for a new cluster, such as --region ap-southeast-2")
 	}
 	if err := o.place.fill(); err != nil {
-		return err
+		return made, err
 	}
 	disks, err := diskDirs(c)
 	if err != nil {
-		return err
+		return made, err
 	}
-	made, err := bootstrap.Init(bootstrap.InitOptions{
+	return bootstrap.Init(bootstrap.InitOptions{
 		Disks: disks,
 		Dir:   o.place.dir, Name: o.place.name, Region: o.place.region, Zone: o.place.zone,
 		Nodes: o.nodes, Limits: o.place.limits, Bind: o.place.bind, Advertise: o.place.advertise, Caps: c.StringSlice("cap"),
 		IndexGroups: o.groups, Partitions: o.parts, EndpointOptions: o.endpoint,
 		AccountID: o.account, AccessKey: o.accessKey, SecretKey: o.secretKey,
 	})
+}
+
+func runInit(c *cli.Context, o initOptions) error {
+	if err := arguments(c, 0, 0); err != nil {
+		return err
+	}
+	made, err := o.prepare(c)
+	if errors.Is(err, bootstrap.ErrFormed) && o.place.foreground { // a supervisor repeats the same command
+		return runNode(c, node.Options{Dir: o.place.dir}, o.place.log)
+	}
 	if err != nil {
 		return err
 	}

@@ -30,36 +30,39 @@ command again to resume an interrupted join.
 Examples:
   hive join --region ap-southeast-2 --az ap-southeast-2b --node node2 --host 10.0.0.1:8443 --token TOKEN
   HIVE_TOKEN=TOKEN hive join --region ap-southeast-2 --node node3 --interface eth1 --cap s3,ebs`,
-		Flags: append(o.place.flags(),
-			&cli.StringFlag{Name: "host", Usage: "`HOST:PORT` of a cluster node (default: multicast discovery)",
-				Destination: &o.host},
-			&cli.StringFlag{Name: "token", EnvVars: []string{"HIVE_TOKEN"}, Usage: "join `TOKEN` from init or `hive token create`", Destination: &o.token},
-			&cli.StringFlag{Name: "interface", Usage: "network `INTERFACE` for multicast discovery", Destination: &o.iface},
-		),
+		Flags:  append(o.place.flags(), o.flags()...),
 		Action: func(c *cli.Context) error { return runJoin(c, o) },
 	}
 }
 
-func runJoin(c *cli.Context, o joinOptions) error {
-	if err := arguments(c, 0, 0); err != nil {
-		return err
+// flags returns the flags that init does not have.
+func (o *joinOptions) flags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "host", Usage: "`HOST:PORT` of a cluster node (default: multicast discovery)",
+			Destination: &o.host},
+		&cli.StringFlag{Name: "token", EnvVars: []string{"HIVE_TOKEN"},
+			Usage: "join `TOKEN` from init or `hive token create`", Destination: &o.token},
+		&cli.StringFlag{Name: "interface", Usage: "network `INTERFACE` for multicast discovery", Destination: &o.iface},
 	}
+}
+
+// prepare joins the cluster and creates the node's data directory.
+func (o *joinOptions) prepare(c *cli.Context) (joined bootstrap.Joined, err error) {
 	if o.token == "" {
-		return usagef("--token is required: create one with `hive token create` on a cluster node")
+		return joined, usagef("--token is required: create one with `hive token create` on a cluster node")
 	}
 	if o.place.region == "" {
-		return usagef("--region is required: use the region shown in the cluster's join command")
+		return joined, usagef("--region is required: use the region shown in the cluster's join command")
 	}
 	if err := o.place.fill(); err != nil {
-		return err
+		return joined, err
 	}
 	disks, err := diskDirs(c)
 	if err != nil {
-		return err
+		return joined, err
 	}
-	out := outputOf(c)
-	bar := out.progress(0)
-	joined, err := bootstrap.Join(c.Context, bootstrap.JoinOptions{
+	bar := outputOf(c).progress(0)
+	joined, err = bootstrap.Join(c.Context, bootstrap.JoinOptions{
 		Dir: o.place.dir, Name: o.place.name, Region: o.place.region, Zone: o.place.zone,
 		Host: o.host, Token: o.token, Interface: o.iface,
 		Limits: o.place.limits, Bind: o.place.bind, Advertise: o.place.advertise, Caps: c.StringSlice("cap"),
@@ -67,12 +70,20 @@ func runJoin(c *cli.Context, o joinOptions) error {
 	})
 	bar.close()
 	if c.Context.Err() != nil {
-		return errors.New("interrupted: run the command again to resume the join")
+		return joined, errors.New("interrupted: run the command again to resume the join")
 	}
+	return joined, err
+}
+
+func runJoin(c *cli.Context, o joinOptions) error {
+	if err := arguments(c, 0, 0); err != nil {
+		return err
+	}
+	joined, err := o.prepare(c)
 	if err != nil {
 		return err
 	}
-	tell := func() error { return out.answer(joined, func(w io.Writer) { showJoin(w, joined) }) }
+	tell := func() error { return outputOf(c).answer(joined, func(w io.Writer) { showJoin(w, joined) }) }
 	if o.place.foreground {
 		if err := tell(); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/aws/smithy-go"
 	"github.com/urfave/cli/v2"
+	_ "golang.org/x/crypto/x509roots/fallback" // public CAs where the system has none, as in the container image
 
 	"hive/node/cluster"
 )
@@ -83,7 +84,7 @@ Every command accepts --help and --output json.`,
 		Action:               chooseCommand,
 		Commands: []*cli.Command{
 			devCommand(), setupCommand(), initCommand(), joinCommand(), adminCommand(), tokenCommand(),
-			runCommand(), stopCommand(), configCommand(), clusterCommand(), nodeCommand(), raftCommand(),
+			startCommand(), runCommand(), stopCommand(), configCommand(), clusterCommand(), nodeCommand(), raftCommand(),
 			upgradeCommand(), backupCommand(), recoverCommand(), statusCommand(), doctorCommand(), topCommand(),
 			metricsCommand(), eventsCommand(), logLevelCommand(), debugCommand(),
 			instanceCommand(), imageCommand(), isoCommand(),

@@ -92,7 +92,7 @@ func runSetup(c *cli.Context, o setupOptions) error {
 
 func rootNeeded(err error, dir string) error {
 	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("%w: run `hive setup` as root, or specify a writable directory with --hive-dir (currently %s)",
+		return fmt.Errorf("%w: run the command as root, or specify a writable directory with --hive-dir (currently %s)",
 			err, dir)
 	}
 	return err

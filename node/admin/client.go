@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNotRunning means that the node's daemon does not answer on its socket.
-var ErrNotRunning = errors.New("the node's daemon is not running: start it with `hive run`")
+var ErrNotRunning = errors.New("the node's daemon is not running: start it with `hive start`")
 
 // ErrOlder means that the daemon has an older version than the command, and does not know the request.
 var ErrOlder = errors.New("the node's daemon is older than this binary: restart it with the installed version")

@@ -71,8 +71,21 @@ type genesis struct {
 // tokenLifetime is the lifetime of the first join token.
 const tokenLifetime = 24 * time.Hour
 
+// ErrFormed is the nodedir.ErrUsed of a directory whose node belongs to a formed cluster.
+var ErrFormed = fmt.Errorf("%w", nodedir.ErrUsed)
+
+// InitialToken returns the join token of Init, or "" on other nodes and once the cluster has formed.
+func InitialToken(dir string) (string, error) {
+	var g genesis
+	err := nodedir.Dir(dir).ReadJSON(nodedir.FileGenesis, &g)
+	if errors.Is(err, os.ErrNotExist) {
+		return "", nil
+	}
+	return g.Token, err
+}
+
 // Init prepares a directory for the first node of a new cluster. It starts nothing. Until the cluster has formed,
-// Init can be repeated with the same result. After that it returns nodedir.ErrUsed.
+// Init can be repeated with the same result. After that it returns ErrFormed.
 func Init(o InitOptions) (Initialised, error) {
 	if err := o.normalise(); err != nil {
 		return Initialised{}, err
@@ -130,8 +143,9 @@ func (o InitOptions) resume(dir nodedir.Dir, have nodedir.Config) (Initialised, 
 	var g genesis
 	if err := dir.ReadJSON(nodedir.FileGenesis, &g); err != nil {
 		if errors.Is(err, os.ErrNotExist) {
-			return Initialised{}, fmt.Errorf("%w: %s is node %s of cluster %s, which has formed: start it with `hive run --hive-dir %s`, or choose another directory",
-				nodedir.ErrUsed, o.Dir, have.Name, have.ClusterID, o.Dir)
+			return Initialised{}, fmt.Errorf("%w: %s is node %s of cluster %s, which has formed: "+
+				"start it with `hive start --hive-dir %s`, or choose another directory",
+				ErrFormed, o.Dir, have.Name, have.ClusterID, o.Dir)
 		}
 		return Initialised{}, err
 	}

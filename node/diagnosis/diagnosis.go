@@ -117,7 +117,7 @@ func (d *diagnosis) groups() {
 	case voters == 0:
 		do = "This node knows no voters yet: it has just started, or cannot reach the others on port 8443."
 	case alive <= voters/2:
-		do = fmt.Sprintf("%d of %s are alive and %d are needed: start the others (`hive run` on them), "+
+		do = fmt.Sprintf("%d of %s are alive and %d are needed: start the others (`hive start` on them), "+
 			"or restore network connectivity.",
 			alive, words.Plural(voters, "voter"), voters/2+1)
 		do += " If their addresses have changed, specify one: `hive config peers=NEW-IP`."
@@ -152,7 +152,7 @@ func (d *diagnosis) members() {
 				"It will be marked dead or alive shortly. If this persists, check its network connection.")
 		case m.Health == "dead":
 			d.add(fmt.Sprintf("%s (%s) is dead.", m.Node, m.Addr), "",
-				"Start it with `hive run`; it catches up automatically."+d.whenLed(d.removal(m)))
+				"Start it with `hive start`; it catches up automatically."+d.whenLed(d.removal(m)))
 		case d.Formed && m.Epoch < d.Epoch:
 			d.add(fmt.Sprintf("%s has acknowledged settings epoch %d, but the current epoch is %d.", m.Node, m.Epoch, d.Epoch),
 				"",
