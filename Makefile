@@ -8,13 +8,14 @@ export GOFLAGS += -buildvcs=false -trimpath
 # With 12 GiB of memory or more, the compiler and the linters collect their garbage less often, which saves a quarter of their time.
 ROOMY := $(shell awk '/^MemTotal:/ && $$2 >= 12e6 { print "GOGC=400 GOMEMLIMIT=5GiB" }' /proc/meminfo 2>/dev/null)
 
-.PHONY: help build console manual demo compile test quick upgrade fuzz lint generate matrix clients bench guest guest-debian ordeal nightly install uninstall release clean
+.PHONY: help build console manual demo dev compile test quick upgrade fuzz lint generate matrix clients bench guest guest-debian ordeal nightly install uninstall release clean
 
 help:
 	@echo "make demo         install dependencies, build bin/hive, start a three-node cluster and use it"
 	@echo "make test         install dependencies and run the unit tests; as root also the system tests. RACE=units|all"
 	@echo "make quick        test what differs from the branch main, or from BASE=..."
 	@echo "make build        build bin/hive, with the web console if Node.js is installed"
+	@echo "make dev          run a development cluster, and rebuild and restart it on each change"
 	@echo "make console      build the web console"
 	@echo "make compile      compile the tests without running them"
 	@echo "make lint         check formatting, vet, staticcheck, import rules, generated code and known vulnerabilities"
@@ -30,7 +31,7 @@ help:
 	@echo "make guest-debian build an image with systemd, cloud-init and sshd"
 	@echo "make install      install the binary, man pages, completions and systemd unit below PREFIX (/usr/local)"
 	@echo "make uninstall    remove them"
-	@echo "make release      build archives, .deb and .rpm packages for amd64 and arm64 in bin/release"
+	@echo "make release      build archives, packages and container images for amd64 and arm64 in bin/release"
 	@echo "make clean        remove bin"
 
 FLAGS := -ldflags='-s -w'
@@ -52,6 +53,10 @@ demo:
 	@test/scripts/install.sh demo
 	@$(MAKE) --no-print-directory build
 	@test/demo.sh
+
+dev:
+	@test/scripts/toolchain.sh
+	@test/scripts/dev.sh
 
 test:
 	@test/scripts/install.sh test

@@ -106,3 +106,30 @@ func TestTheBinaryIsStatic(t *testing.T) {
 		t.Errorf("no version: %q", version)
 	}
 }
+
+// TestMakeDevRestartsOnEachChange runs the script of `make dev` in a tree whose build copies the real binary.
+func TestMakeDevRestartsOnEachChange(t *testing.T) {
+	t.Parallel()
+	dir := shortDir(t)
+	env := []string{"HIVE=" + program(t), "HIVE_DEV_DIR=" + dir + "/dev", "HOME=" + dir}
+	_, err := alone(t, env, `install -D scripts/dev.sh ~/tree/test/scripts/dev.sh && cd ~/tree && touch ~/log
+		printf 'build:\n\tgrep -q good main.go && install -D $(HIVE) $(PROGRAM)\n' >Makefile
+		echo good >main.go
+		test/scripts/dev.sh --nodes 1 >~/log 2>&1 &
+		trap 'cat ~/log; jobs -p | xargs -r kill; wait; "$HIVE" dev stop --delete' EXIT
+		logged() { timeout 100 sh -c "until [ \$(grep -c $2 ~/log) = $1 ]; do sleep 0.2; done"; }
+		pid() { "$HIVE" dev status --output json | grep '"pid"'; }
+		logged 1 Watching
+		first=$(pid)
+		"$HIVE" cluster settings s3.day=10s --hive-dir ~/dev/node1
+		echo broken >.next && mv .next main.go
+		logged 1 Failed
+		test "$(pid)" = "$first"
+		echo good >.next && mv .next main.go
+		logged 2 Watching
+		test "$(pid)" != "$first"
+		"$HIVE" cluster settings --hive-dir ~/dev/node1 | grep 's3.day  *10s'
+		kill %1 && wait
+		pid | grep '"pid": 0'`)
+	must(t, err)
+}
