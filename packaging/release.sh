@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Usage: release.sh DIR. Writes an archive, a .deb and a .rpm for each architecture to DIR, with SHA256SUMS, the list of
-# all modules in the program (CycloneDX) and the source. The source has the web console built, so that `make build` needs
-# no Node.js there. The same commit always gives the same bytes.
+# Usage: release.sh DIR. Writes an archive, a .deb, a .rpm and a container image for each architecture to DIR, with
+# SHA256SUMS, the list of all modules in the binary (CycloneDX) and the source. The source has the web console built, so
+# that `make build` needs no Node.js there. The same commit always gives the same bytes.
 #
 # ARCHS and KINDS limit the work: ARCHS=amd64 KINDS=tar release.sh DIR.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 out=${1:?usage: release.sh DIR}
 read -ra archs <<<"${ARCHS:-amd64 arm64}"
-read -ra kinds <<<"${KINDS:-tar deb rpm sbom source}"
+read -ra kinds <<<"${KINDS:-tar deb rpm oci sbom source}"
 version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' node/cluster/node.go)
 # All dates are the commit's, so that they do not depend on the day of the build.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
@@ -60,6 +60,10 @@ for arch in "${archs[@]}"; do
         touch -d "@$SOURCE_DATE_EPOCH" "$work/packaged/lib/systemd/system/hive.service"
         package "$kind" "$arch" "$work/packaged"
         rm -rf "$work/packaged"
+        ;;
+      oci)
+        packaging/image.sh "$out/hive-$version-linux-$arch.oci.tar" "$version" "$arch" "$tree/bin/hive" \
+          "$tree/share/doc/hive/copyright"
         ;;
       sbom)
         tool cyclonedx-gomod bin -json -noserial -version "v$version" -output "$work/sbom" "$tree/bin/hive"

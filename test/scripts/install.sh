@@ -125,6 +125,7 @@ case $target in
     need 'command -v etcd' etcd-server # likewise
     need 'command -v s3fs' s3fs
     need 'command -v dnsmasq' dnsmasq-base
+    need 'command -v podman && command -v runc' podman runc
     need 'command -v duplicity' duplicity
     test/scripts/conda.sh terraform terraform 'terraform-provider-aws>=6.46'
     test/scripts/conda.sh minio minio-server
