@@ -29,6 +29,12 @@ func (o EndpointOptions) tuning() (t cluster.Tuning, err error) {
 	return t, nil
 }
 
+// Validate returns the error that Init would return for the options.
+func (o EndpointOptions) Validate() error {
+	_, _, err := o.plan()
+	return err
+}
+
 // plan checks the options against this host's network, and returns the first settings and the commands for the pool.
 func (o EndpointOptions) plan() (t cluster.Tuning, commands []fsm.Command, err error) {
 	if t, err = o.tuning(); err != nil {

@@ -68,6 +68,9 @@ type genesis struct {
 	Commands [][]byte `json:"commands"` // log entries of the control group
 }
 
+// MaxNodes limits the initial size of a cluster.
+const MaxNodes = 500
+
 // tokenLifetime is the lifetime of the first join token.
 const tokenLifetime = 24 * time.Hour
 
@@ -117,8 +120,8 @@ func (o *InitOptions) normalise() error {
 	if o.Partitions == 0 {
 		o.Partitions = 1024
 	}
-	if o.Nodes < 1 || o.Nodes > 500 {
-		return fmt.Errorf("%w: --nodes %d: specify a value from 1 to 500", cluster.ErrBadInput, o.Nodes)
+	if o.Nodes < 1 || o.Nodes > MaxNodes {
+		return fmt.Errorf("%w: --nodes %d: specify a value from 1 to %d", cluster.ErrBadInput, o.Nodes, MaxNodes)
 	}
 	if o.IndexGroups < 1 || o.IndexGroups > 64 {
 		return fmt.Errorf("%w: --index-groups %d: specify a value from 1 to 64", cluster.ErrBadInput, o.IndexGroups)
