@@ -29,16 +29,20 @@ func doctorCommand() *cli.Command {
 		Description: `Run it before creating a node or while one is running. It checks only this host and its daemon;
 for cluster problems, see "hive status". Exits with status 1 if a node cannot run on this host.
 
+--smoke also uses the running node: it stores an object, boots two instances, checks a volume and
+the network between them, and live-migrates one. It then deletes what it created.
+
 Examples:
   hive doctor
+  hive doctor --smoke
   hive doctor --hive-dir /srv/hive --output json`,
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "hive-dir",
 				Aliases: []string{"data-dir"}, EnvVars: []string{"HIVE_DIR"}, Usage: "existing or planned data `DIR`",
 				DefaultText: "the existing directory, otherwise " + serviceDir, Destination: &dir},
 			&cli.StringFlag{Name: "bind", Usage: "`IP` address to check ports on (default: the node's, otherwise all)",
 				Destination: &bind},
-		},
+		}, smokeFlags()...),
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
 				return err
@@ -95,17 +99,26 @@ func runDoctor(c *cli.Context, dir, bind string) error {
 		Dirs: p.disks(), Daemon: p.daemon, Guests: slices.Contains(p.cfg.Caps, cluster.CapEC2) && slices.Contains(p.cfg.Caps, cluster.CapVPC), Emulate: p.cfg.Emulate,
 		GPUs: p.cfg.GPUs.Addresses(),
 	}
-	found := doctor.Examine(c.Context, host, func(step string) { bar.show(0, "checking %s", step) })
+	defer bar.close()
+	checking := func(step string) { bar.show(0, "checking %s", step) }
+	found := doctor.Examine(c.Context, host, checking)
 	found = append(found, p.ports()...)
 	found = append(found, doctor.Firewall(c.Context, nodedir.Dir(p.dir), p.cfg)...)
 	found = append(found, p.secrets()...)
 	if p.daemon != 0 {
 		found = append(found, p.askDaemon(c)...)
 	}
-	bar.close()
 	if err := c.Context.Err(); err != nil {
 		return errors.New("interrupted: nothing was changed")
 	}
+	if c.Bool("smoke") {
+		tested, err := runSmoke(c, p.dir, checking)
+		if err != nil {
+			return err
+		}
+		found = append(found, tested...)
+	}
+	bar.close()
 	if err := out.answer(map[string]any{"dir": p.dir, "findings": found}, func(w io.Writer) { showFindings(w, found) }); err != nil {
 		return err
 	}
@@ -114,6 +127,9 @@ func runDoctor(c *cli.Context, dir, bind string) error {
 		if f.Grade == doctor.Problem {
 			bad++
 		}
+	}
+	if bad > 0 && c.Bool("smoke") {
+		return fmt.Errorf("the smoke test found %s", words.Plural(bad, "problem"))
 	}
 	if bad > 0 {
 		return fmt.Errorf("a node cannot run on this host: %s", words.Plural(bad, "problem"))

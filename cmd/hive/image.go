@@ -31,11 +31,12 @@ func imageCommand() *cli.Command {
 }
 
 // imageTarget selects the cluster for image commands: the one in the AWS environment, or this host's node.
-type imageTarget struct{ dir, endpoint string }
+type imageTarget struct{ dir, endpoint, profile string }
 
 func (t *imageTarget) flags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "endpoint-url", Usage: "`URL` of the AWS API (default: AWS_ENDPOINT_URL)", Destination: &t.endpoint}, dirFlag(&t.dir),
+		&cli.StringFlag{Name: "profile", Usage: "AWS `PROFILE` (default: AWS_PROFILE)", Destination: &t.profile},
 	}
 }
 
@@ -61,15 +62,28 @@ func newImageClient(cfg awscall.Config) (imageClient, error) {
 	return imageClient{Client: c, ec2: ec2.NewFromConfig(c.For("ec2")), ebs: ebs.NewFromConfig(c.For("ebs"))}, nil
 }
 
+// getenv applies --profile to the environment. As in the AWS CLI, the flag takes precedence over keys there.
+func (t *imageTarget) getenv(name string) string {
+	switch {
+	case t.profile != "" && name == "AWS_PROFILE":
+		return t.profile
+	case t.profile != "" && name == "AWS_ACCESS_KEY_ID":
+		return ""
+	}
+	return os.Getenv(name)
+}
+
 func (t *imageTarget) client(c *cli.Context) (imageClient, error) {
 	home, err := os.UserHomeDir()
 	if err != nil {
 		home = "" // without a home directory there is no shared file
 	}
-	cfg, err := awscall.FromEnvironment(os.Getenv, home)
+	cfg, err := awscall.FromEnvironment(t.getenv, home)
 	switch {
 	case c.IsSet("hive-dir") && t.endpoint != "":
 		return imageClient{}, usagef("--hive-dir and --endpoint-url are mutually exclusive")
+	case c.IsSet("hive-dir") && t.profile != "":
+		return imageClient{}, usagef("--hive-dir and --profile are mutually exclusive")
 	case c.IsSet("hive-dir") || errors.Is(err, awscall.ErrNoKeys) && t.endpoint == "":
 		return t.local()
 	case err != nil:

@@ -52,6 +52,14 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%s (%s)", e.Message, e.Code) }
 
+// Ignore returns nil if err is an Error with the code, and otherwise err.
+func Ignore(err error, code string) error {
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == code {
+		return nil
+	}
+	return err
+}
+
 // Client is the connection that the SDK's clients share. It is safe for concurrent use.
 type Client struct {
 	// Explain may rewrite the error of a failed operation. Set it before the first call.
