@@ -128,16 +128,16 @@ func (r *reader) end(i int) {
 	must(r.t, os.RemoveAll(r.node(i)))
 }
 
-// daemon returns the process of a node, which locks a file.
-func (r *reader) daemon(i int) int {
-	r.t.Helper()
-	f, err := os.Open(r.node(i) + "/hive.pid")
-	must(r.t, err)
+// daemonOf returns the process of a node, which locks a file.
+func daemonOf(t *testing.T, dir string) int {
+	t.Helper()
+	f, err := os.Open(dir + "/hive.pid")
+	must(t, err)
 	defer f.Close()
 	lock := syscall.Flock_t{Type: syscall.F_RDLCK}
-	must(r.t, syscall.FcntlFlock(f.Fd(), syscall.F_GETLK, &lock))
+	must(t, syscall.FcntlFlock(f.Fd(), syscall.F_GETLK, &lock))
 	if lock.Pid <= 0 {
-		r.t.Fatalf("node%d does not run", i)
+		t.Fatalf("the node in %s does not run", dir)
 	}
 	return int(lock.Pid)
 }
@@ -468,7 +468,7 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	r.run(`hive upgrade apply --with "ssh {host} sudo systemctl restart hive"`, "ssh {host} sudo systemctl restart hive", "true", "apply", "apply --yes")
 
 	for _, i := range []int{2, 4} {
-		must(t, syscall.Kill(r.daemon(i), syscall.SIGKILL))
+		must(t, syscall.Kill(daemonOf(r.t, r.node(i)), syscall.SIGKILL))
 	}
 	r.run("hive recover --plan")
 	r.run("hive recover", "recover", "recover --yes")
