@@ -120,10 +120,14 @@ func (o *Operator) CreateAccount(ctx context.Context, req admin.NewAccount) (adm
 	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
 		return admin.RootKey{}, err
 	}
-	taken := false
+	taken, created := false, o.cfg.Clock().Unix()
 	err := o.cfg.Control.View(func(v *fsm.View) error {
 		for _, a := range fsm.Accounts(v, "") {
 			taken = taken || a.Name == req.Name
+		}
+		// The oldest account is the operator's, so a clock that was set back must not make a tenant's older.
+		if first, ok := fsm.AccountOf(v, fsm.FirstAccount(v)); ok {
+			created = max(created, first.Created+1)
 		}
 		return nil
 	})
@@ -133,7 +137,9 @@ func (o *Operator) CreateAccount(ctx context.Context, req admin.NewAccount) (adm
 	if taken {
 		return admin.RootKey{}, fmt.Errorf("an account named %q already exists: see `hive account list`", req.Name)
 	}
-	made, err := iam.Bootstrap(iam.BootstrapOptions{AccountID: req.ID, Name: req.Name, Sealer: o.cfg.Sealer, Now: o.cfg.Clock(), Rand: o.cfg.Rand})
+	made, err := iam.Bootstrap(iam.BootstrapOptions{
+		AccountID: req.ID, Name: req.Name, Sealer: o.cfg.Sealer, Now: time.Unix(created, 0), Rand: o.cfg.Rand,
+	})
 	if err != nil {
 		return admin.RootKey{}, err
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"hive/node/admin"
 	"hive/node/operator"
@@ -80,5 +81,16 @@ func TestKeysOfAnUnknownProviderAreRefused(t *testing.T) {
 	_, err := r.PutProviderKeys(t.Context(), string(operatortest.First), admin.ProviderKeys{Provider: "https://id.example", JWKS: `{"keys":[]}`})
 	if err == nil {
 		t.Error("taken")
+	}
+}
+
+func TestAnEarlierClockDoesNotMakeATenantTheOperator(t *testing.T) {
+	r := operatortest.New(t)
+	r.Skew.Store(int64(-2 * time.Hour))
+	if _, err := r.CreateAccount(t.Context(), admin.NewAccount{Name: "shop", ID: "000000000001"}); err != nil {
+		t.Fatal(err)
+	}
+	if first, err := r.Service.FirstAccount(); err != nil || first != operatortest.First {
+		t.Errorf("the first account is %s (%v)", first, err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -43,6 +44,7 @@ type Cluster struct {
 	Self               *Self
 	Blobs              *Blobs
 	Tenants            *Tenants
+	Skew               atomic.Int64 // of the operator's clock, in nanoseconds
 }
 
 // Identity of the Cluster's Operator.
@@ -105,7 +107,7 @@ func New(t testing.TB) *Cluster {
 			}()
 			return here, nil
 		},
-		Clock: time.Now, Rand: rand.Reader, Log: log,
+		Clock: func() time.Time { return time.Now().Add(time.Duration(r.Skew.Load())) }, Rand: rand.Reader, Log: log,
 	})
 	r.Operator = r.Service.As(operator.Identity{Name: Name, From: From})
 	return r
