@@ -1,6 +1,7 @@
 package smoke
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -35,9 +36,9 @@ done >/dev/null 2>&1 &
 var reportLine = regexp.MustCompile(`hive-smoke round=(\d+) disk=(\w+) ping=(\w+)\.`)
 
 const (
-	cidr              = "10.0.0.0/28"
-	localIP, remoteIP = "10.0.0.4", "10.0.0.5"
-	dataDevice        = "/dev/sdf"
+	cidr                = "10.0.0.0/16"
+	localNet, remoteNet = "10.0.1.", "10.0.2."
+	dataDevice          = "/dev/sdf"
 	// pingRounds is how many rounds may fail before the network counts as broken.
 	pingRounds = 5
 )
@@ -61,17 +62,10 @@ func (t *test) boot(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	subnet, err := t.ec2.CreateSubnet(ctx, &ec2.CreateSubnetInput{
-		VpcId: vpc.Vpc.VpcId, CidrBlock: new(cidr), AvailabilityZone: &t.self.Zone,
-		TagSpecifications: t.tags(types.ResourceTypeSubnet),
-	})
-	if err != nil {
+	if t.local.id, err = t.launch(ctx, image, *vpc.Vpc.VpcId, t.self.Zone, localNet, remoteNet); err != nil {
 		return "", err
 	}
-	if t.local.id, err = t.launch(ctx, image, *subnet.Subnet.SubnetId, localIP, remoteIP); err != nil {
-		return "", err
-	}
-	if t.remote.id, err = t.launch(ctx, image, *subnet.Subnet.SubnetId, remoteIP, localIP); err != nil {
+	if t.remote.id, err = t.launch(ctx, image, *vpc.Vpc.VpcId, t.peer().Zone, remoteNet, localNet); err != nil {
 		return "", err
 	}
 	for _, g := range []*guest{&t.local, &t.remote} {
@@ -86,15 +80,26 @@ func (t *test) boot(ctx context.Context) (string, error) {
 	return fmt.Sprintf("%s booted with %s, and got its address and user data", image, i.Accel), err
 }
 
-func (t *test) launch(ctx context.Context, image, subnet, ip, peer string) (string, error) {
+// peer returns the node of the second guest.
+func (t *test) peer() *admin.Member { return cmp.Or(t.other, &t.self) }
+
+// launch starts a guest in a subnet of its own. own and peer are the first three bytes of the guests' addresses.
+func (t *test) launch(ctx context.Context, image, vpc, zone, own, peer string) (string, error) {
+	subnet, err := t.ec2.CreateSubnet(ctx, &ec2.CreateSubnetInput{
+		VpcId: &vpc, CidrBlock: new(own + "0/24"), AvailabilityZone: &zone,
+		TagSpecifications: t.tags(types.ResourceTypeSubnet),
+	})
+	if err != nil {
+		return "", err
+	}
 	size := types.InstanceTypeT3Nano
 	if qemu.HostArch() == qemu.ARM {
 		size = types.InstanceTypeT4gNano
 	}
 	out, err := t.ec2.RunInstances(ctx, &ec2.RunInstancesInput{
 		ImageId: &image, InstanceType: size, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
-		SubnetId: &subnet, PrivateIpAddress: &ip,
-		UserData: new(base64.StdEncoding.EncodeToString(fmt.Appendf(nil, userData, peer))),
+		SubnetId: subnet.Subnet.SubnetId, PrivateIpAddress: new(own + "4"),
+		UserData: new(base64.StdEncoding.EncodeToString(fmt.Appendf(nil, userData, peer+"4"))),
 		BlockDeviceMappings: []types.BlockDeviceMapping{{
 			DeviceName: new(dataDevice), Ebs: &types.EbsBlockDevice{VolumeSize: aws.Int32(1), DeleteOnTermination: new(true)},
 		}},
@@ -205,10 +210,7 @@ func (t *test) roundIn(ctx context.Context, snapshot string) (round int, err err
 
 // network checks the path from the guest on this node to one on another node, if there is one.
 func (t *test) network(ctx context.Context) (string, error) {
-	node := t.self.Node
-	if t.other != nil {
-		node = t.other.Node
-	}
+	node := t.peer().Node
 	if _, err := t.move(ctx, &t.remote, node); err != nil {
 		return "", err
 	}

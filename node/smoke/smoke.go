@@ -41,8 +41,9 @@ type test struct {
 	ec2   *ec2.Client
 	ebs   *ebs.Client
 
-	self  admin.Member
-	other *admin.Member // a node to migrate to, if there is one
+	self        admin.Member
+	other       *admin.Member // a second node for instances, if there is one; in the same zone if possible
+	acrossZones bool          // instances may migrate to other zones
 	// name is the bucket's name and the tag of all other resources. It is the same in every run on a node, so a run
 	// finds what a killed one has left.
 	name string
@@ -71,9 +72,12 @@ func Run(ctx context.Context, o Options) ([]doctor.Finding, error) {
 		t.step(ctx, "volume", t.volume, status)
 		t.step(ctx, "network", t.network, "Allow the nodes' VXLAN or WireGuard port in the hosts' firewalls, and use "+
 			"the same MTU on all hosts and switches.")
-		if t.other == nil {
+		switch {
+		case t.other == nil:
 			t.skip("migration", "no other node accepts instances")
-		} else {
+		case t.other.Zone != t.self.Zone && !t.acrossZones:
+			t.skip("migration", "no other node is in this zone, and instances.other-zones is not set")
+		default:
 			t.step(ctx, "migration", t.migration, "Use the same QEMU version on both hosts, and check their logs.")
 		}
 	}
@@ -98,12 +102,25 @@ func newTest(ctx context.Context, o Options) (*test, error) {
 	if !s.Formed {
 		return nil, errors.New("the cluster has not formed: join the remaining nodes first")
 	}
+	var others []admin.Member
 	for _, m := range s.Members {
 		if m.Node == s.Node {
 			t.self = m
 		} else if runsInstances(m) && m.Health == "alive" && m.Use == "" {
+			others = append(others, m)
+		}
+	}
+	for _, m := range others {
+		if t.other == nil || m.Zone == t.self.Zone {
 			t.other = &m
 		}
+	}
+	var settings admin.Settings
+	if err := t.admin.Do(ctx, "GET", "/v1/settings", nil, &settings); err != nil {
+		return nil, err
+	}
+	for _, x := range settings.Values {
+		t.acrossZones = t.acrossZones || x.Key == "instances.other-zones" && x.Value == "true"
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s", s.ClusterID, s.Node))
 	t.name = fmt.Sprintf("hive-smoke-%x", sum[:8])
