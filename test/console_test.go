@@ -18,7 +18,7 @@ import (
 
 // consolePool has the public addresses of the instances that the browser launches: a range for measurements (RFC 2544), which no other test
 // uses.
-const consolePool = "198.18.77.0/28"
+const consolePool = "198.19.77.0/28"
 
 // outageFlow kills a node, so it runs last.
 const outageFlow = "outage"

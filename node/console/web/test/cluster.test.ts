@@ -24,10 +24,10 @@ await flow(async (v) => {
 		assert.equal((await operator<Status>(v, 'status')).members.length, 3);
 	});
 	await step(v, 'address pools', async () => {
-		const Range = '198.18.77.32-198.18.77.40';
+		const Range = '198.19.77.32-198.19.77.40';
 		await open(v, '/cluster?tab=pools');
 		await act(v, 'Add address pool', {
-			wrong: { Range: '198.18.77', Zone: `${env('AWS_DEFAULT_REGION')}a`, 'Elastic IPs only': true },
+			wrong: { Range: '198.19.77', Zone: `${env('AWS_DEFAULT_REGION')}a`, 'Elastic IPs only': true },
 			error: 'expected a range',
 			right: { Range },
 		});
