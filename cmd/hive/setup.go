@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/words"
 	"hive/node/admin"
 	"hive/node/bootstrap"
+	"hive/node/console"
 )
 
 type setupOptions struct {
@@ -84,12 +86,22 @@ func showConsoleLink(c *cli.Context, place placeOptions) {
 		out.say("When the cluster has formed, `hive console` prints a link to the web console.")
 		return
 	}
-	var link admin.ConsoleLink
-	if err := ask(c, place.dir, "POST", "/v1/console", nil, &link); err != nil {
+	link, err := awaitConsole(c, place.dir)
+	if err != nil {
 		out.say("hive: no link to the web console (%v): try `hive console`", err)
 		return
 	}
 	out.say("Open the web console within five minutes, or get a new link with `hive console`:\n  %s", link.Link)
+}
+
+// awaitConsole gets a link from a node whose services are still starting.
+func awaitConsole(c *cli.Context, dir string) (link admin.ConsoleLink, err error) {
+	for deadline := time.Now().Add(serviceWithin); ; time.Sleep(pollEvery) {
+		err = ask(c, dir, "POST", "/v1/console", nil, &link)
+		if err == nil || !console.Built() || c.Context.Err() != nil || time.Now().After(deadline) {
+			return link, err
+		}
+	}
 }
 
 func (o setupOptions) create(c *cli.Context) error {
