@@ -23,7 +23,8 @@ func TestContainersFormACluster(t *testing.T) {
 		podman pull --quiet docker-archive:$HOME/image.tar && podman rmi localhost/hive:1.2.3
 		podman load --quiet --input ~/image.tar
 		node() {
-			podman run --detach --pull never --name node$1 --network host --read-only --cap-drop all --ulimit host \
+			podman run --detach --pull never --name node$1 --network host --read-only --cap-drop all \
+				--ulimit nofile=4096:4096 --ulimit nproc=4096:4096 \
 				--log-driver k8s-file -v node$1:/var/lib/hive -v join:/run/hive-join -e HIVE_TOKEN_FILE=/run/hive-join/token \
 				-e HIVE_REGION=$AWS_DEFAULT_REGION -e HIVE_NODE=node$1 -e HIVE_BIND=127.0.0.$1 "${@:2}" localhost/hive:1.2.3
 		}

@@ -335,7 +335,9 @@ func (r *reader) network() {
 	must(r.t, os.WriteFile(r.dir+"/router.key", []byte("secret"), 0o600))
 	there := []string{"hive ", "HIVE_DIR=" + r.node(5) + " hive "}
 	create := func(command, id string, changes ...string) string {
-		cli := "HIVE_DIR=" + r.node(5) + " hive aws --output text --query " + id + " ec2"
+		// Outside of the daemon's namespace, 10.0.0.9 is another host.
+		cli := fmt.Sprintf("nsenter --net --target %d hive aws --hive-dir %s --output text --query %s ec2",
+			daemonOf(r.t, r.node(5)), r.node(5), id)
 		return strings.TrimSpace(r.run(command, append(changes, "aws ec2", cli)...))
 	}
 	vpc := create("aws ec2 create-vpc --cidr-block 192.168.1.0/24", "Vpc.VpcId")
