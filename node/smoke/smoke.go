@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ebs"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hive/internal/awscall"
 	"hive/node/admin"
@@ -41,6 +42,7 @@ type test struct {
 	ec2   *ec2.Client
 	ebs   *ebs.Client
 
+	region      string
 	self        admin.Member
 	other       *admin.Member // a second node for instances, if there is one; in the same zone if possible
 	acrossZones bool          // instances may migrate to other zones
@@ -123,7 +125,7 @@ func newTest(ctx context.Context, o Options) (*test, error) {
 		t.acrossZones = t.acrossZones || x.Key == "instances.other-zones" && x.Value == "true"
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s", s.ClusterID, s.Node))
-	t.name = fmt.Sprintf("hive-smoke-%x", sum[:8])
+	t.region, t.name = s.Region, fmt.Sprintf("hive-smoke-%x", sum[:8])
 	return t, nil
 }
 
@@ -161,7 +163,13 @@ func (t *test) skip(name, reason string) {
 const objectKey = "object"
 
 func (t *test) object(ctx context.Context) (string, error) {
-	if _, err := t.s3.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &t.name}); err != nil {
+	bucket := &s3.CreateBucketInput{Bucket: &t.name}
+	if t.region != "us-east-1" {
+		bucket.CreateBucketConfiguration = &types.CreateBucketConfiguration{
+			LocationConstraint: types.BucketLocationConstraint(t.region),
+		}
+	}
+	if _, err := t.s3.CreateBucket(ctx, bucket); err != nil {
 		return "", err
 	}
 	written := make([]byte, 8<<20)
