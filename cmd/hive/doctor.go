@@ -213,7 +213,7 @@ func (p patient) secrets() (out []doctor.Finding) {
 		out = append(out, doctor.Finding{Check: "address",
 			Grade: doctor.Warning, What: "the node listens on all addresses, and " + p.cfg.Advertise + " is public",
 			Costs: "The cluster's internal ports are exposed to the internet.", Do: "Block all ports except 9999, " +
-				"9001 and 9002 in a firewall, or bind the node to a private address: `hive config bind=IP`."})
+				"9443, 9001, 9002 and 53 in a firewall, or bind the node to a private address: `hive config bind=IP`."})
 	}
 	return out
 }
