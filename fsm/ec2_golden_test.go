@@ -40,7 +40,7 @@ var added = map[string][]string{
 	"ImportTask":      {"More", "Pull"},
 	"Image":           {"Deprecated", "Disabled", "Protection", "ProtectedUntil", "CopyOf", "Publisher", "TPM", "Variables"},
 	"VPC":             {"NoDNS", "Metrics", "Tenancy", "Blocks", "Online", "DHCP", "Six"},
-	"Subnet":          {"PublicOnLaunch", "Six", "SixOnCreate", "NameA", "NameAAAA", "NamedByID"},
+	"Subnet":          {"PublicOnLaunch", "Six", "SixOnCreate", "NameA", "NameAAAA", "NamedByID", "Bridge"},
 	"SecurityGroup":   {"Ruled"},
 	"Interface":       {"Secondary", "Description", "AnySource", "Kept", "Attachment", "Attached", "Device", "PublicOnStart", "State", "Forced", "Prefixes", "Permissions", "Six", "SixPrefixes", "PrimarySix", "Manager"},
 

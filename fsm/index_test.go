@@ -136,7 +136,9 @@ func TestAStateOfAnotherVersionIsGivenItsIndexes(t *testing.T) {
 	for name, spoil := range map[string]func(tx *bbolt.Tx) error{
 		"without indexes": func(tx *bbolt.Tx) (err error) {
 			for _, index := range Subnets.definitions() {
-				err = errors.Join(err, tx.DeleteBucket([]byte(index)))
+				if tx.Bucket([]byte(index)) != nil { // an index without entries has no bucket
+					err = errors.Join(err, tx.DeleteBucket([]byte(index)))
+				}
 			}
 			return errors.Join(err, tx.Bucket(metaBucket).Delete(keyIndexes))
 		},
