@@ -66,11 +66,14 @@ func (n *Node) addCertificateMetrics(p *metrics.Page) {
 	if n.control.Recall(func(v *fsm.View) (err error) { s, err = operator.CertificatesIn(v); return err }) != nil {
 		return // the state is closed
 	}
+	var expiry, failures float64
 	if s.Endpoint != nil {
-		p.Set("hive_endpoint_certificate_expiry_seconds", float64(s.Endpoint.NotAfter.Unix()))
-		p.Flag("hive_endpoint_certificate_expiring", s.Endpoint.ExpiresSoon(n.clock.Now()))
+		expiry = float64(s.Endpoint.NotAfter.Unix())
 	}
 	if s.ACME != nil {
-		p.Set("hive_acme_failed_orders", float64(s.ACME.Failures))
+		failures = float64(s.ACME.Failures)
 	}
+	p.Set("hive_endpoint_certificate_expiry_seconds", expiry)
+	p.Flag("hive_endpoint_certificate_expiring", s.Endpoint != nil && s.Endpoint.ExpiresSoon(n.clock.Now()))
+	p.Set("hive_acme_failed_orders", failures)
 }

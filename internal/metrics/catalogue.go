@@ -12,7 +12,7 @@ var Catalogue = []Metric{
 	{"hive_certificate_expiry_seconds", Gauge, "", "Expiration time of the node certificate, " +
 		"in seconds since the Unix epoch. Nodes renew it after a third of its lifetime."},
 	{"hive_endpoint_certificate_expiry_seconds", Gauge, "", "Expiration time of the imported or ACME certificate, " +
-		"in seconds since the Unix epoch."},
+		"in seconds since the Unix epoch; 0 without one."},
 	{"hive_endpoint_certificate_expiring", Gauge, "", "1 if the imported or ACME certificate has less than 30 days " +
 		"and less than a quarter of its lifetime left."},
 	{"hive_acme_failed_orders", Gauge, "", "Consecutive ACME orders that have failed."},
