@@ -52,6 +52,9 @@ try {
 				const wide = await v.page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
 				assert(wide <= 0, `${path} is ${wide} pixels wider than the window`);
 				await accessible(v, `${path}, ${name}`, name === 'dark' ? colorRules : undefined);
+				if (name === 'light') {
+					await shot(v, `page${path.replace(/\W+/g, '-')}`);
+				}
 			});
 		}
 		await open(v, '/');
