@@ -19,7 +19,7 @@ func (n *Node) IndexGroups(ctx context.Context) (all []admin.IndexGroup, err err
 func (n *Node) IndexAtRest(ctx context.Context) ([]admin.IndexGroup, error) {
 	all, err := n.IndexGroups(ctx)
 	for _, g := range all {
-		if g.State != admin.IndexReady {
+		if g.State != admin.IndexReady || g.Error != "" { // with an error, Keys is no count
 			return all, fmt.Errorf("%+v", g)
 		}
 	}
