@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // AuditEvent is an event of the audit trail, as in CloudTrail. It describes a call that can change something.
@@ -99,9 +100,12 @@ const (
 	auditIdleCount = "audit-events-idle"
 )
 
-// changedNothing reports whether the event is about a refused call or a new session. Callers can cause any number of
-// these.
-func (e *AuditEvent) changedNothing() bool { return e.Code != "" || e.Source == "sts.amazonaws.com" }
+// changedNothing reports whether the event is about a refused call, a new session or the read of a secret. Callers can
+// cause any number of these.
+func (e *AuditEvent) changedNothing() bool {
+	return e.Code != "" || e.Source == "sts.amazonaws.com" ||
+		e.Source == "secretsmanager.amazonaws.com" && strings.HasSuffix(e.Name, "GetSecretValue")
+}
 
 // AuditEvents iterates over an account's events from the newest to the oldest. It starts with the event before the
 // given key, or with the newest when the key is empty.

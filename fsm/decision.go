@@ -71,7 +71,7 @@ var decided = func() map[string]decidedTable {
 		&AccessPoints, &AccountBlocks, &InventoryRuns, &Placings, &ScrapeTokens, &AlarmEvents, &ScalingMembers,
 		&ScalingActivities, &ScalingParts, &TargetHealths, &BackupPlans, &PushedKeys, &clusters, &KeyRotations,
 		&Tokens, &HostLeases, &VariablesOf, &TPMs, &imageNames,
-		&BalancerPlacements, &LostHosts, &IndexGroups, &IndexRepairs,
+		&BalancerPlacements, &LostHosts, &IndexGroups, &IndexRepairs, &SecretValues,
 	} {
 		out[t.name()] = t
 	}
@@ -146,6 +146,10 @@ func (c *Decision) Check(v *View) error {
 				return RefuseID(ErrInvalid, x.Key)
 			}
 			add(use{u.account, QuotaSnapshotGiB}, s.Size)
+		}
+		if x.Table == SecretValues.Name {
+			value := SecretValues.record(x.Record)
+			add(use{value.Account, QuotaSecretKiB}, value.KiB)
 		}
 	}
 	for _, u := range uses {

@@ -49,6 +49,7 @@ var defaultQuotas = append([]Quota{
 	{Name: QuotaUsers, Limit: MaxUsersPerAccount}, {Name: QuotaIAMGroups, Limit: 300}, {Name: QuotaRoles, Limit: 1_000},
 	{Name: QuotaInstanceProfiles, Limit: 1_000}, {Name: QuotaPolicies, Limit: 1_500},
 	{Name: QuotaSnapshotGiB, Limit: NoLimit}, {Name: QuotaS3Bytes, Limit: NoLimit}, {Name: QuotaALBs, Limit: 50},
+	{Name: QuotaSecretKiB, Limit: 256 << 10},
 }, declaredQuotas()...)
 
 // declaredQuotas returns the quotas whose default is part of a kind of resource.
@@ -165,7 +166,7 @@ func (c *SetQuota) Check(v *View) error {
 		return Refuse(ErrNotFound, "account", string(c.Account))
 	}
 	_, known := defaultQuota(c.Name)
-	if IsStorageQuota(c.Name) || c.Name == QuotaALBs {
+	if IsStorageQuota(c.Name) || c.Name == QuotaALBs || c.Name == QuotaSecretKiB {
 		known = LevelReached(v, 3) // older members refuse it
 	}
 	for _, t := range resources {
@@ -213,7 +214,8 @@ func holds(v *View, account AccountID, entities bool) []string {
 		if !entities && slices.Contains(entityQuotas, name) {
 			continue
 		}
-		if _, counts := defaultQuota(name); counts && name != QuotaVolumeGiB && name != QuotaVCPUs && u.Count > given[name] {
+		size := name == QuotaVolumeGiB || name == QuotaVCPUs || name == QuotaSecretKiB
+		if _, counts := defaultQuota(name); counts && !size && u.Count > given[name] {
 			out = append(out, number(u.Count-given[name])+" "+name)
 		}
 	}

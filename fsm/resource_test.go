@@ -56,6 +56,9 @@ func oneOfEach(w *Writer, account AccountID) {
 	FlowLogs.Put(w, "fl-1", FlowLog{ID: "fl-1", Account: account, Resource: "vpc-1"})
 	SnapshotPolicies.Put(w, "policy-1", SnapshotPolicy{ID: "policy-1", Account: account})
 	Certificates.Put(w, "cert-1", Certificate{ID: "cert-1", Account: account})
+	secret := Secret{ID: "secret-1", Account: account, Name: "s", Versions: []SecretVersion{{ID: "1"}}}
+	Secrets.Put(w, secret.Key(), secret)
+	SecretValues.Put(w, secret.ValueKey("1"), SecretValue{Account: account, KiB: 1})
 	AccountCAs.Put(w, account, AccountCA{Account: account})
 	CertificateOrders.Put(w, account, CertificateOrder{})
 	DNSHealthChecks.Put(w, Key(string(account), "1"), DNSHealthCheck{ID: "1", Account: account})

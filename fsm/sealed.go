@@ -126,6 +126,9 @@ var sealedTables = []sealedTable{
 	sealedIn(&ParameterVersions, func(x *ParameterVersion) []SealedValue {
 		return []SealedValue{{Value: &x.Sealed, Context: x.SealContext()}}
 	}),
+	sealedBy(&SecretValues, func(key string, x *SecretValue) []SealedValue {
+		return []SealedValue{{Value: &x.Sealed, Context: SecretValueContext(key)}}
+	}),
 	sealedIn(&CustomerKeys, func(x *CustomerKey) (out []SealedValue) {
 		for i := range x.Versions {
 			out = append(out, SealedValue{Value: &x.Versions[i].Sealed, Context: CustomerKeyContext(x.ID, x.Versions[i].Number)})

@@ -22,6 +22,7 @@ import (
 	"hive/awsd/api/route53api"
 	"hive/awsd/api/s3api"
 	"hive/awsd/api/s3controlapi"
+	"hive/awsd/api/secretsmanagerapi"
 	"hive/awsd/api/ssmapi"
 	"hive/awsd/api/stsapi"
 	"hive/awsd/api/taggingapi"
@@ -53,6 +54,7 @@ import (
 	"hive/service/kms"
 	"hive/service/rbin"
 	"hive/service/route53"
+	"hive/service/secretsmanager"
 	"hive/service/ssm"
 	"hive/service/tagging"
 )
@@ -120,6 +122,10 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Compute: autoscaling.EC2{Env: env, Client: compute, Instances: p.compute, Grace: p.leaseGrace},
 	})
 	parameters := ssm.New(ssm.Config{Env: env, MayUseKey: p.who.mayUseKey("ssm")})
+	secrets := secretsmanager.New(secretsmanager.Config{
+		Env: env, Authorize: p.who.client(secretsmanagerapi.API(), nil).Authorize,
+		MayUseKey: p.who.mayUseKey("secretsmanager"), MayPutPolicy: p.who.mayPutSecretPolicy,
+	})
 	zones, bin := route53.New(env), rbin.New(env)
 	zones.PublishedBy, zones.Network = p.zoneServer, endpoint.NewProbeNetwork(env.Control, p.tuning)
 	zones.ClusterName = func(v *fsm.View) string { return p.tuning(v).EndpointName }
@@ -136,6 +142,8 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Register(acmapi.API(), acmapi.Bind(certificates), certificates.Controllers()...).WithTags("acm", certificates),
 		Register(cloudtrailapi.API(), cloudtrailapi.Bind(p.trail)),
 		Register(ssmapi.API(), ssmapi.Bind(parameters)).WithTags("ssm", parameters),
+		Register(secretsmanagerapi.API(), secretsmanagerapi.Bind(secrets), secrets.Controller()).
+			WithTags("secretsmanager", secrets),
 		Register(kmsapi.API(), kmsapi.Bind(keys), keys.Controller()).WithTags("kms", keys),
 		Register(cloudwatchapi.API(), cloudwatchapi.Bind(watch), watch.Controller(), watch.BucketController(p.bucketSizes)).
 			WithTags("cloudwatch", watch),

@@ -76,7 +76,12 @@ func (a *identity) mayUseKey(service string) func(context.Context, *principal.Ca
 
 // mayPutKeyPolicy is the lockout check of KMS.
 func (a *identity) mayPutKeyPolicy(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error) {
-	return a.authorizer.KeyPolicyAllows(v, c, x.Policy, a.needs.NextKeyPolicy(v, c, x))
+	return a.authorizer.WouldAllow(v, c, x.Policy, policy.Key, a.needs.NextKeyPolicy(v, c, x))
+}
+
+// mayPutSecretPolicy is the lockout check of Secrets Manager.
+func (a *identity) mayPutSecretPolicy(v *fsm.View, c *principal.Caller, x *fsm.Secret) (bool, error) {
+	return a.authorizer.WouldAllow(v, c, x.Policy, policy.Attached, a.needs.NextSecretPolicy(v, c, x))
 }
 
 // mayAct returns an error if a caller may not do an action on a resource. A denial has the wording of S3.

@@ -34,21 +34,22 @@ const isolationCalls = "testdata/isolation.txt"
 
 // foreignCodes has the errors for resources that an account does not have or may not access.
 var foreignCodes = map[string]*regexp.Regexp{
-	"s3":          regexp.MustCompile(`^(AccessDenied|NoSuchUpload|Forbidden)$`),
-	"s3control":   regexp.MustCompile(`^(AccessDenied|NoSuchJobException)$`),
-	"iam":         regexp.MustCompile(`^(NoSuchEntity|AccessDenied)$`),
-	"sts":         regexp.MustCompile(`^(AccessDenied|InvalidAuthorizationMessageException)$`),
-	"ec2":         regexp.MustCompile(`^(Invalid\w+\.NotFound|InvalidConversionTaskId|NatGatewayNotFound|InvalidPlacementGroup\.Unknown)$`),
-	"ebs":         regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
-	"route53":     regexp.MustCompile(`^(NoSuch(HostedZone|Change|HealthCheck|DelegationSet)|InvalidVPCId)$`),
-	"acm":         regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
-	"kms":         regexp.MustCompile(`^(NotFoundException|AccessDeniedException)$`),
-	"ssm":         regexp.MustCompile(`^(ParameterNotFound|InvalidResourceId)$`),
-	"cloudwatch":  regexp.MustCompile(`^(AccessDenied|ResourceNotFound(Exception)?)$`),
-	"autoscaling": regexp.MustCompile(`^ValidationError$`),
-	"dlm":         regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
-	"rbin":        regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
-	"tagging":     regexp.MustCompile(`^AccessDeniedException$`), "cloudtrail": regexp.MustCompile(`^$`),
+	"s3":             regexp.MustCompile(`^(AccessDenied|NoSuchUpload|Forbidden)$`),
+	"s3control":      regexp.MustCompile(`^(AccessDenied|NoSuchJobException)$`),
+	"iam":            regexp.MustCompile(`^(NoSuchEntity|AccessDenied)$`),
+	"sts":            regexp.MustCompile(`^(AccessDenied|InvalidAuthorizationMessageException)$`),
+	"ec2":            regexp.MustCompile(`^(Invalid\w+\.NotFound|InvalidConversionTaskId|NatGatewayNotFound|InvalidPlacementGroup\.Unknown)$`),
+	"ebs":            regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
+	"route53":        regexp.MustCompile(`^(NoSuch(HostedZone|Change|HealthCheck|DelegationSet)|InvalidVPCId)$`),
+	"acm":            regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
+	"secretsmanager": regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
+	"kms":            regexp.MustCompile(`^(NotFoundException|AccessDeniedException)$`),
+	"ssm":            regexp.MustCompile(`^(ParameterNotFound|InvalidResourceId)$`),
+	"cloudwatch":     regexp.MustCompile(`^(AccessDenied|ResourceNotFound(Exception)?)$`),
+	"autoscaling":    regexp.MustCompile(`^ValidationError$`),
+	"dlm":            regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
+	"rbin":           regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
+	"tagging":        regexp.MustCompile(`^AccessDeniedException$`), "cloudtrail": regexp.MustCompile(`^$`),
 	"elasticloadbalancing": regexp.MustCompile(`^(AccessDenied|(LoadBalancer|Listener|Rule|TargetGroup|Subnet|Certificate|TrustStore|CaCertificatesBundle|RevocationContent)NotFound)$`),
 	"ec2-instance-connect": regexp.MustCompile(`^EC2InstanceNotFoundException$`),
 }
@@ -315,7 +316,7 @@ func (w *tenantWorld) look(t *testing.T, probes []probe) map[string]string {
 
 // volatileOps lists read operations whose answers change without any change by an account.
 var volatileOps = []string{"GetCredentialReport", "LookupEvents", "ListSnapshotBlocks", "ListChangedBlocks", "GetSnapshotBlock", "GetConsoleOutput", "GetConsoleScreenshot",
-	"GetPredictiveScalingForecast", "GetParametersForImport"}
+	"GetPredictiveScalingForecast", "GetParametersForImport", "GetRandomPassword"}
 
 // steady removes members about use and time from a decoded answer.
 func steady(v any) any {

@@ -24,6 +24,7 @@ func All() []Info {
 		{"route53", "route53", "restXmlPaths"},
 		{"s3", "s3", "restXml"},
 		{"s3control", "s3", "restXmlPaths"},
+		{"secretsmanager", "secretsmanager", "awsJson1_1"},
 		{"ssm", "ssm", "awsJson1_1"},
 		{"sts", "sts", "awsQuery"},
 		{"tagging", "tagging", "awsJson1_1"},

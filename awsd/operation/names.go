@@ -11,10 +11,19 @@ import (
 // askNames is the key of a context in which List tells which filters it takes, and lists nothing.
 type askNames struct{}
 
-// TakesFilters tells whether an operation has filters. A few operations call the member Filter, which the notes do not count.
+// TakesFilters tells whether an operation has the filters that List knows, which have a name. A few operations call the
+// member Filter, which the notes do not count.
 func TakesFilters(op *protocol.Operation) bool {
-	f, ok := op.InputType().FieldByName("Filter")
-	return op.Notes.Filters || ok && f.Type.Kind() == reflect.Slice && f.Type.Elem().Kind() == reflect.Struct
+	member := "Filter"
+	if op.Notes.Filters {
+		member = "Filters"
+	}
+	f, ok := op.InputType().FieldByName(member)
+	if !ok || f.Type.Kind() != reflect.Slice || f.Type.Elem().Kind() != reflect.Struct {
+		return false
+	}
+	_, named := f.Type.Elem().FieldByName("Name")
+	return named
 }
 
 // FilterNames are the names of the filters that an operation takes, for documentation; nil for one that takes none. It reads them

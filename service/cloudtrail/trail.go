@@ -3,7 +3,8 @@
 //
 // The log entry of a call's first change contains what is known before the answer (fsm.Origin). So every change has its event even
 // if the node fails. The complete event follows at once, and readers wait for it (Settle). The trail contains no secrets
-// (redact.go), no reads, and no operations on objects and blocks, which CloudTrail counts as data events.
+// (redact.go), no reads except those of secrets, and no operations on objects and blocks, which CloudTrail counts as
+// data events.
 package cloudtrail
 
 import (

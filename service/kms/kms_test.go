@@ -18,6 +18,7 @@ import (
 	"hive/awsd"
 	"hive/awsd/api/kmsapi"
 	"hive/awsd/auth/access"
+	"hive/awsd/auth/policy"
 	"hive/awsd/auth/principal"
 	"hive/awsd/catalogue/cataloguetest"
 	"hive/awsd/protocol"
@@ -51,7 +52,7 @@ func newRig(t *testing.T) *rig {
 		Env: env, ReadPolicy: access.ReadKeyPolicy,
 		MayPutPolicy: func(v *fsm.View, c *principal.Caller, x *fsm.CustomerKey) (bool, error) {
 			need := protocol.Access{Action: "kms:PutKeyPolicy", Resource: *r.service.keyARN(x)}
-			return access.NewAuthorizer(r.Group, box, clock).KeyPolicyAllows(v, c, x.Policy, need)
+			return access.NewAuthorizer(r.Group, box, clock).WouldAllow(v, c, x.Policy, policy.Key, need)
 		},
 	})
 	door := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
@@ -257,7 +258,7 @@ func TestKeysAndAliasesAreListedInPages(t *testing.T) {
 		}
 		aliases.Marker, more = out.NextMarker, out.Truncated
 	}
-	if got := strings.Join(names, " "); got != "alias/a alias/aws/ebs alias/aws/s3 alias/aws/ssm alias/b alias/c" {
+	if got := strings.Join(names, " "); got != "alias/a alias/aws/ebs alias/aws/s3 alias/aws/secretsmanager alias/aws/ssm alias/b alias/c" {
 		t.Errorf("listed %s", got)
 	}
 	if out := must[*sdk.ListKeysOutput](t)(r.bob.ListKeys(ctx, &sdk.ListKeysInput{})); len(out.Keys) != 0 {

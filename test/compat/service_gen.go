@@ -21,6 +21,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
+	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
 	"github.com/aws/aws-sdk-go-v2/service/ssm"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 )
@@ -90,6 +91,10 @@ var services = sync.OnceValue(func() map[string]service {
 		"s3control": {
 			title: "S3 Control", name: "s3control",
 			sdk: sdkOf(s3control.NewFromConfig),
+		},
+		"secretsmanager": {
+			title: "Secrets Manager", name: "secretsmanager",
+			sdk: sdkOf(secretsmanager.NewFromConfig),
 		},
 		"ssm": {
 			title: "Systems Manager", name: "ssm",

@@ -44,9 +44,15 @@ func httpsConfig(c *rig.Cluster, n *rig.Node) (aws.Config, error) {
 	return cfg, err
 }
 
-const ledgerBucket = "ledger"
+const (
+	ledgerBucket = "ledger"
+	firstObjects = 40 // written before any event, so possibly by a release without secrets
+)
 
-// ledger writes numbered objects, each once, and remembers which were acknowledged.
+// isSecret reports whether an entry of the ledger is a secret instead of an object.
+func isSecret(number int) bool { return number > firstObjects && number%5 == 0 }
+
+// ledger writes numbered objects and secrets, each once, and remembers which were acknowledged.
 type ledger struct {
 	next atomic.Int64
 
@@ -77,25 +83,33 @@ func (l *ledger) create(ctx context.Context, cfg aws.Config) error {
 			Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{}, Expiration: &types.LifecycleExpiration{Days: aws.Int32(30)},
 		}}},
 	})
-	for i := 0; i < 40 && err == nil; i++ {
+	for i := 0; i < firstObjects && err == nil; i++ {
 		err = l.put(ctx, cfg)
 	}
 	return err
 }
 
 func (l *ledger) put(ctx context.Context, cfg aws.Config) error {
-	number := int(l.next.Add(1))
-	in := &s3.PutObjectInput{Bucket: aws.String(ledgerBucket), Key: aws.String(strconv.Itoa(number)), Body: bytes.NewReader(objectBody(number))}
-	if number%2 == 0 {
-		in.ServerSideEncryption = types.ServerSideEncryptionAes256
+	number, write := int(l.next.Add(1)), putObject
+	if isSecret(number) {
+		write = createSecret
 	}
-	if _, err := s3.NewFromConfig(cfg).PutObject(ctx, in); err != nil {
+	if err := write(ctx, cfg, number); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.acked = append(l.acked, number)
 	return nil
+}
+
+func putObject(ctx context.Context, cfg aws.Config, number int) error {
+	in := &s3.PutObjectInput{Bucket: aws.String(ledgerBucket), Key: aws.String(strconv.Itoa(number)), Body: bytes.NewReader(objectBody(number))}
+	if number%2 == 0 {
+		in.ServerSideEncryption = types.ServerSideEncryptionAes256
+	}
+	_, err := s3.NewFromConfig(cfg).PutObject(ctx, in)
+	return err
 }
 
 func (l *ledger) acknowledged() []int {
@@ -107,6 +121,12 @@ func (l *ledger) acknowledged() []int {
 func checkObjects(ctx context.Context, cfg aws.Config, numbers []int) error {
 	client := s3.NewFromConfig(cfg)
 	for _, number := range numbers {
+		if isSecret(number) {
+			if err := checkSecret(ctx, cfg, number); err != nil {
+				return err
+			}
+			continue
+		}
 		out, err := client.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(ledgerBucket), Key: aws.String(strconv.Itoa(number))})
 		if err != nil {
 			return fmt.Errorf("object %d: %w", number, err)

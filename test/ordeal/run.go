@@ -127,7 +127,7 @@ func (r *run) all(ctx context.Context) error {
 	for i := range r.clients {
 		workers = append(workers, newClient(r, i+1))
 	}
-	workers = append(workers, newShared(r, max(r.clients/2, 2)), newExpiring(r), newMoving(r))
+	workers = append(workers, newShared(r, max(r.clients/2, 2)), newExpiring(r), newMoving(r), newSecrets(r))
 	if r.nodes >= placedNodes {
 		workers = append(workers, newReshaping(r))
 	}

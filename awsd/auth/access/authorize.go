@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,8 @@ func NewAuthorizer(group Group, sealer Sealer, clock func() time.Time) *Authoriz
 //
 //   - The policy or a grant of a KMS key must allow a request too, also that of the root user.
 //
+//   - A secret's policy can allow a request from its own account, and can deny one like a bucket's.
+//
 // The policy of the VPC endpoint by which an instance's request has come must allow everything too.
 //
 // Without such a bucket policy nobody reaches the resources of another account. Authorize enforces that where the ARN names the
@@ -82,6 +85,11 @@ func (a *Authorizer) Authorize(ctx context.Context, service *protocol.Service, c
 			return err
 		}
 	}
+	if ask.has(secretActions) {
+		if err := a.readAttached(ask); err != nil {
+			return err
+		}
+	}
 	if c.Anonymous && (ask.buckets == nil || len(ask.need) == 0) {
 		return stranger()
 	}
@@ -93,7 +101,8 @@ func (a *Authorizer) Authorize(ctx context.Context, service *protocol.Service, c
 			return a.denied(&refused{caller: c, service: ask.service, need: n, all: need, decision: policy.Decision{Cause: policy.ResourcePolicy}})
 		}
 	}
-	if c.Root && ask.buckets == nil && ask.keys == nil && c.Through == nil && c.Source == nil || len(ask.need) == 0 {
+	if c.Root && ask.buckets == nil && ask.keys == nil && ask.attached == nil && c.Through == nil && c.Source == nil ||
+		len(ask.need) == 0 {
 		return nil
 	}
 	return a.decide(ctx, ask)
@@ -111,11 +120,12 @@ func (a *Authorizer) denyInstance(service *protocol.Service, c *principal.Caller
 
 // question holds the permissions that an operation needs.
 type question struct {
-	caller  *principal.Caller
-	service *protocol.Service // the called service
-	need    []protocol.Access
-	buckets map[fsm.BucketName]bucketPolicy // the buckets in need that have a policy; nil if none has
-	keys    map[string]*policy.Document     // the policies of KMS keys in need, by ARN; nil if there is none
+	caller   *principal.Caller
+	service  *protocol.Service // the called service
+	need     []protocol.Access
+	buckets  map[fsm.BucketName]bucketPolicy // the buckets in need that have a policy; nil if none has
+	keys     map[string]*policy.Document     // the policies of KMS keys in need, by ARN; nil if there is none
+	attached map[string]*policy.Document     // likewise for secrets
 }
 
 // has tells whether an action with the prefix is needed. A resource's policy counts whichever service is called.
@@ -188,8 +198,8 @@ func (a *Authorizer) decide(ctx context.Context, ask *question) error {
 			Action: n.Action, Resource: n.Resource, Caller: c, Now: now, Context: have.Context(n.Context),
 		}
 		bucket := ask.weigh(&have, &request)
-		if key := ask.keys[n.Resource]; key != nil {
-			have.Policies.Resource = []*policy.Document{key}
+		if doc := cmp.Or(ask.keys[n.Resource], ask.attached[n.Resource]); doc != nil {
+			have.Policies.Resource = []*policy.Document{doc}
 		}
 		if n.ObjectTags && have.Policies.AskForObjectTags() {
 			if request.Context, err = a.withObjectTags(ctx, n.Resource, request.Context); err != nil {

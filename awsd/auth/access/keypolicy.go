@@ -63,9 +63,9 @@ func (a *Authorizer) readKeys(ask *question) error {
 	})
 }
 
-// KeyPolicyAllows tells whether the caller would have a permission on a key if the key had this policy.
-func (a *Authorizer) KeyPolicyAllows(v *fsm.View, c *principal.Caller, text string, n protocol.Access) (bool, error) {
-	doc, err := a.docs.parse(text, policy.Key)
+// WouldAllow tells whether the caller would have a permission on a resource if that had this policy.
+func (a *Authorizer) WouldAllow(v *fsm.View, c *principal.Caller, text string, kind policy.Kind, n protocol.Access) (bool, error) {
+	doc, err := a.docs.parse(text, kind)
 	if err != nil {
 		return false, err
 	}

@@ -105,14 +105,15 @@ func (d Decision) refused(cause Cause) Decision {
 	return d
 }
 
-// ownsPolicy tells whether the caller is the root user of the bucket's account and the action reads, replaces or deletes the
-// bucket's policy. That is always allowed, even if the policy denies it. Source: PutBucketPolicy in S3's API reference.
+// ownsPolicy tells whether the caller is the root user of the resource's account and the action reads, replaces or deletes the
+// policy of a bucket or a secret. That is always allowed, even if the policy denies it. Source: PutBucketPolicy in S3's API reference.
 func (e *evaluation) ownsPolicy() bool {
 	if !e.Caller.Root || e.stranger || e.foreign || e.Caller.Session != nil {
 		return false
 	}
 	switch e.action {
-	case "s3:getbucketpolicy", "s3:putbucketpolicy", "s3:deletebucketpolicy":
+	case "s3:getbucketpolicy", "s3:putbucketpolicy", "s3:deletebucketpolicy",
+		"secretsmanager:getresourcepolicy", "secretsmanager:putresourcepolicy", "secretsmanager:deleteresourcepolicy":
 		return true
 	}
 	return false

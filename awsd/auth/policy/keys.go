@@ -147,6 +147,10 @@ ebs:Description ebs:ParentSnapshot ebs:VolumeSize
 
 ssm:Overwrite ssm:Policies ssm:Recursive
 
+secretsmanager:BlockPublicPolicy secretsmanager:Description secretsmanager:ForceDeleteWithoutRecovery
+secretsmanager:KmsKeyArn secretsmanager:KmsKeyId secretsmanager:Name secretsmanager:RecoveryWindowInDays
+secretsmanager:SecretId secretsmanager:VersionId secretsmanager:VersionStage
+
 kms:BypassPolicyLockoutSafetyCheck kms:CustomerMasterKeySpec kms:CustomerMasterKeyUsage kms:EncryptionAlgorithm
 kms:EncryptionContextKeys kms:KeyOrigin kms:KeySpec kms:KeyUsage kms:MultiRegion kms:ReEncryptOnSameKey
 kms:RequestAlias kms:ResourceAliases kms:RotationPeriodInDays kms:ScheduleKeyDeletionPendingWindowInDays
@@ -224,7 +228,7 @@ saml:primaryGroupSID`)
 var tagKeys = []string{
 	"aws:principaltag/", "aws:requesttag/", "aws:resourcetag/", "ec2:resourcetag/", "iam:resourcetag/", "ec2:attribute/",
 	objectTag, "s3:requestobjecttag/", "s3:buckettag/", "sts:requestcontext/", "ssm:resourcetag/", "autoscaling:resourcetag/",
-	"elasticloadbalancing:resourcetag/", "s3:accesspointtag/", "kms:encryptioncontext:",
+	"elasticloadbalancing:resourcetag/", "s3:accesspointtag/", "kms:encryptioncontext:", "secretsmanager:resourcetag/",
 }
 
 // objectTag is the prefix of the keys of an object's tags.

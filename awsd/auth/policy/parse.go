@@ -21,7 +21,7 @@ type dialect struct {
 
 // principled tells whether documents of this kind have principals. AWS words their errors differently.
 func (d *dialect) principled() bool {
-	return d.kind == Trust || d.kind == Resource || d.kind == Endpoint || d.kind == Key
+	return d.kind == Trust || d.kind == Resource || d.kind == Endpoint || d.kind == Key || d.kind == Attached
 }
 
 // Parse parses a policy. Errors: *MalformedError.
@@ -115,7 +115,7 @@ func (d *dialect) statement(raw any) (s statement, err error) {
 	return s, found.named
 }
 
-// sid parses the Sid of a statement. The policies of buckets and VPC endpoints accept any text.
+// sid parses the Sid of a statement. Outside of IAM it can be any text.
 func (d *dialect) sid(m map[string]any, s *statement) error {
 	raw, ok := m["Sid"]
 	if !ok {
@@ -124,7 +124,7 @@ func (d *dialect) sid(m map[string]any, s *statement) error {
 	if s.id, ok = raw.(string); !ok {
 		return d.syntax("Sid must be a string")
 	}
-	if d.kind != Resource && d.kind != Endpoint && d.kind != Key && strings.ContainsFunc(s.id, notAlphanumeric) {
+	if (d.kind == Trust || !d.principled()) && strings.ContainsFunc(s.id, notAlphanumeric) {
 		return &MalformedError{"Statement IDs (SID) must be alpha-numeric. Check that your input satisfies the regular expression [0-9A-Za-z]*", s.id}
 	}
 	return nil

@@ -18,7 +18,7 @@ const (
 	widest6 = 32
 )
 
-// Public tells whether a bucket policy allows anything to everyone.
+// Public tells whether a resource's policy allows anything to everyone.
 func (d *Document) Public() bool {
 	return slices.ContainsFunc(d.statements, func(s statement) bool {
 		everybody := s.notPrincipal || slices.ContainsFunc(s.principals, func(p principalPattern) bool { return p.form == everyone })

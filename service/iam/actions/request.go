@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
 
 	"hive/awsd/protocol"
 	"hive/fsm"
@@ -151,6 +152,21 @@ var rules = map[string]rule{
 	"s3 CreateJob":                                    ruleOf(createJob),
 	"s3 DeleteObjects":                                ruleOf(deleteObjects),
 	"s3 UpdateObjectEncryption":                       ruleOf(updateObjectEncryption),
+	"secretsmanager CreateSecret":                     ruleOf(createSecret),
+	"secretsmanager DeleteResourcePolicy":             onSecret[secretsmanager.DeleteResourcePolicyInput](),
+	"secretsmanager DeleteSecret":                     ruleOf(deleteSecret),
+	"secretsmanager DescribeSecret":                   onSecret[secretsmanager.DescribeSecretInput](),
+	"secretsmanager GetResourcePolicy":                onSecret[secretsmanager.GetResourcePolicyInput](),
+	"secretsmanager GetSecretValue":                   ruleOf(getSecretValue),
+	"secretsmanager ListSecretVersionIds":             onSecret[secretsmanager.ListSecretVersionIdsInput](),
+	"secretsmanager PutResourcePolicy":                ruleOf(putSecretPolicy),
+	"secretsmanager PutSecretValue":                   onSecret[secretsmanager.PutSecretValueInput](),
+	"secretsmanager RestoreSecret":                    onSecret[secretsmanager.RestoreSecretInput](),
+	"secretsmanager TagResource":                      ruleOf(tagSecret),
+	"secretsmanager UntagResource":                    ruleOf(untagSecret),
+	"secretsmanager UpdateSecret":                     ruleOf(updateSecret),
+	"secretsmanager UpdateSecretVersionStage":         ruleOf(updateSecretStage),
+	"secretsmanager ValidateResourcePolicy":           ruleOf(validateSecretPolicy),
 	"ssm AddTagsToResource":                           ruleOf(addParameterTags),
 	"ssm DeleteParameter":                             ruleOf(deleteParameter),
 	"ssm DeleteParameters":                            ruleOf(deleteParameters),

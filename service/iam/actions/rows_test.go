@@ -54,7 +54,7 @@ func TestEveryRuleInGoHasARow(t *testing.T) {
 }
 
 func TestAccessLevelsAreSane(t *testing.T) {
-	reading := []string{"Describe", "List", "Get", "Head", "Search", "Lookup", "Select", "Simulate"}
+	reading := []string{"Describe", "List", "Get", "BatchGet", "Head", "Search", "Lookup", "Select", "Simulate"}
 	for _, s := range Services() {
 		for _, r := range Rows(s) {
 			reads := slices.ContainsFunc(reading, func(p string) bool { return strings.HasPrefix(r.Operation, p) })
@@ -67,7 +67,7 @@ func TestAccessLevelsAreSane(t *testing.T) {
 			if reads == r.Mutating() {
 				t.Errorf("%s %s is %s", s, r.Operation, r.Level)
 			}
-			tags := strings.Contains(strings.ToLower(r.Operation), "tag") && !reads
+			tags := strings.Contains(strings.ToLower(strings.TrimSuffix(r.Operation, "Stage")), "tag") && !reads
 			if tags != (r.Level == Tagging) {
 				t.Errorf("%s %s is %s", s, r.Operation, r.Level)
 			}

@@ -46,6 +46,7 @@ var finders = map[string]finder{
 	"lifecycle-policy": {name: findLifecyclePolicy, arn: lifecyclePolicyByARN},
 	"retention-rule":   {name: findRetentionRule, arn: retentionRuleByARN},
 	"acm-certificate":  {arn: findACMCertificate},
+	"secret":           {arn: secretByARN},
 	"recycled":         {name: findRecycled},
 	"template":         {name: findTemplate},
 	"balancing":        {arn: findBalancing},

@@ -160,6 +160,11 @@ func serviceWorld(d *fsm.Draft, tags []fsm.Tag) {
 		ID: "cert-x", Account: mine, ARN: "arn:aws:acm:" + region + ":" + mine + ":certificate/x",
 		Names: []string{"example.test"}, Tags: tags,
 	})
+	secret := fsm.Secret{
+		ID: "secret-1", Account: mine, Name: "x", ARN: "arn:aws:secretsmanager:" + region + ":" + mine + ":secret:x-AbCdEf",
+		Tags: tags,
+	}
+	fsm.Secrets.Save(d, secret.Key(), secret)
 	const rule = fsm.RetentionRulePrefix + "x"
 	fsm.RetentionRules.Save(d, rule, fsm.RetentionRule{ID: rule, Account: mine, Type: "volume", Tags: tags})
 	fsm.BatchJobs.Save(d, "job-x", fsm.BatchJob{ID: "job-x", Account: mine, Operation: "x", State: fsm.JobSuspended})

@@ -22,6 +22,7 @@ import { ResourceGroupsTaggingAPI } from '@aws-sdk/client-resource-groups-taggin
 import { Route53 } from '@aws-sdk/client-route-53';
 import { S3 } from '@aws-sdk/client-s3';
 import { S3Control } from '@aws-sdk/client-s3-control';
+import { SecretsManager } from '@aws-sdk/client-secrets-manager';
 import { SSM } from '@aws-sdk/client-ssm';
 import { STS } from '@aws-sdk/client-sts';
 import { Upload } from '@aws-sdk/lib-storage';
@@ -57,6 +58,7 @@ const services: Record<string, new (config: Config) => Client> = {
 	route53: Route53,
 	s3: S3,
 	s3control: S3Control,
+	secretsmanager: SecretsManager,
 	ssm: SSM,
 	sts: STS,
 };

@@ -1,4 +1,4 @@
-// Submits every form of KMS, Parameter Store, Route 53, alarms, snapshot schedules and the Recycle Bin.
+// Submits every form of KMS, Parameter Store, Secrets Manager, Route 53, alarms, snapshot schedules and the Recycle Bin.
 import { strict as assert } from 'node:assert';
 import { api, env, fill, flow, open, press, step, type Visit, write } from './lab';
 import { act, confirmDelete, gone, jump, retag, review, reviewWithList, search, shows, until } from './resources';
@@ -67,6 +67,37 @@ async function parameters(v: Visit) {
 	await reviewWithList(v, 'parameter', Name);
 	await confirmDelete(v, 'Delete parameter', Name);
 	await shows(v, 'No parameters');
+}
+
+async function secrets(v: Visit) {
+	const SecretId = 'shop/db';
+	await open(v, '/secrets');
+	await act(v, 'Create secret', {
+		wrong: { Name: 'shop db', 'KMS key': 'alias/secrets', Value: 'hunter1' },
+		right: { Name: SecretId },
+	});
+	const { VersionId } = await api(v, 'secretsmanager/GetSecretValue', { SecretId });
+	await act(v, 'Set value', { right: { Value: 'hunter2' } });
+	await v.page.getByRole('button', { name: /^Commands/ }).click();
+	await v.page.getByText('aws secretsmanager put-secret-value').first().waitFor();
+	assert.doesNotMatch(await v.page.content(), /hunter/);
+	await v.page.reload();
+	await act(v, `Make current: ${VersionId}`);
+	await press(v, 'Show value');
+	await shows(v, 'hunter1');
+	const Statement = { Effect: 'Deny', Principal: '*', Action: 'secretsmanager:PutSecretValue', Resource: '*' };
+	await act(v, 'Edit resource policy', {
+		wrong: () => write(v, 'Resource policy', { Statement: 1 }),
+		right: () => write(v, 'Resource policy', { Statement }),
+	});
+	await shows(v, /secretsmanager:PutSecretValue/);
+	await reviewWithList(v, 'secret', SecretId);
+	await act(v, 'Delete resource policy');
+	const window = 'Recovery window (days)';
+	await act(v, 'Schedule deletion', { wrong: { [window]: '1' }, right: { [window]: '7' } });
+	await act(v, 'Restore secret');
+	await shows(v, 'Set value');
+	await api(v, 'secretsmanager/DeleteSecret', { SecretId, ForceDeleteWithoutRecovery: true });
 }
 
 async function route53(v: Visit) {
@@ -267,7 +298,7 @@ async function globalSearch(v: Visit) {
 }
 
 await flow(async (v) => {
-	for (const part of [kms, parameters, route53, alarms, schedules, recycleBin, globalSearch]) {
+	for (const part of [kms, parameters, secrets, route53, alarms, schedules, recycleBin, globalSearch]) {
 		await step(v, part.name, () => part(v));
 	}
 });

@@ -51,7 +51,7 @@ function utf8(base64: string): string {
 
 const widest = 100; // characters of a command that stays in one line
 
-const secret = /password|secret|privatekey/i;
+const secret = /password|secret(?!id$)|privatekey/i;
 
 // awsCommand returns the aws command for a call.
 export function awsCommand(op: string, input: unknown): string {

@@ -15,6 +15,7 @@ import { loadBalancers } from '../services/loadbalancers';
 import { parameters } from '../services/parameters';
 import { bins, retentionRules } from '../services/recyclebin';
 import { domain, hostedZones, listRecords, recordID, recordValues } from '../services/route53';
+import { secrets } from '../services/secrets';
 import { targetGroups } from '../services/targetgroups';
 import { search } from '../text';
 import type { Tag } from '../ui/tags';
@@ -223,6 +224,7 @@ export const accountSources: Source[] = [
 	ofKind(kmsKeys),
 	ofKind(hostedZones),
 	ofKind(parameters),
+	ofKind(secrets),
 	ofKind(alarms),
 	ofKind(lifecyclePolicies),
 	ofKind(retentionRules),

@@ -20,6 +20,7 @@ import {
 	Trash2,
 	UserLock,
 	Users,
+	Vault,
 } from 'lucide-preact';
 import type { ComponentType } from 'preact';
 import { Overview } from '../overview/page';
@@ -80,6 +81,7 @@ export const pageGroups: { name?: string; pages: PageEntry[] }[] = [
 		pages: [
 			page('access', shell.access, Users, () => import('../access/page')),
 			page('kms', shell.kms, LockKeyhole, () => import('../services/kms')),
+			page('secrets', shell.secrets, Vault, () => import('../services/secrets')),
 			page('credentials', shell.credentials, UserLock, () => import('../access/credentials')),
 		],
 	},
