@@ -60,6 +60,7 @@ type exchange struct {
 	answers bool                 // op has a handler
 	steps   metrics.Steps        // where the time went
 	spent   time.Duration        // the sum of the steps
+	polled  time.Duration        // how long the client has asked to wait
 	waited  func() time.Duration // for Raft; nil: nobody asks
 	span    oteltrace.Span       // nil without Traces
 }
@@ -116,9 +117,23 @@ func (x *exchange) trace(r *metrics.Request) {
 	trace.End(x.span, err)
 }
 
-// patience is how long the bytes of the request may take.
+// poller returns the server's part in a long poll. leave gives up the call's seat.
+func (x *exchange) poller(leave func()) protocol.Poller {
+	return func(ctx context.Context) (context.Context, func()) {
+		leave()
+		began := x.Clock()
+		ctx, cancel := context.WithCancel(ctx)
+		stop := func() bool { return false }
+		if x.stopping != nil {
+			stop = context.AfterFunc(x.stopping, cancel)
+		}
+		return ctx, func() { stop(); cancel(); x.polled += x.Clock().Sub(began) }
+	}
+}
+
+// patience is how long the bytes of the request and its long poll may take.
 func (x *exchange) patience() time.Duration {
-	return time.Duration(float64(x.wire.count()+x.answer.count) / slowRate * float64(time.Second))
+	return x.polled + time.Duration(float64(x.wire.count()+x.answer.count)/slowRate*float64(time.Second))
 }
 
 // begin starts an exchange.

@@ -45,6 +45,7 @@ func (s *Server) Run(ctx context.Context, listeners []Listener) error {
 	defer cut()
 	group, running := errgroup.WithContext(ctx)
 	for i, l := range listeners {
+		fronts[i].stopping = running
 		server := s.httpServer(base, fronts[i])
 		group.Go(func() error {
 			err := server.Serve(&dualListener{l.Net, serverTLS(l.TLS), s.Progress})

@@ -67,6 +67,7 @@ type front struct {
 	services map[string]*Service                             // by signing name
 	fallback *Service                                        // whose words are used when a request does not tell its service
 	vpc      string                                          // Listener.VPC
+	stopping context.Context                                 //nolint:containedctx // ends when the listener drains; nil without one
 	external bool                                            // requests may come from other hosts
 }
 
@@ -149,6 +150,9 @@ func (x *exchange) perform(r *http.Request, claim *sigv4.Claim, body *sigv4.Body
 	if err := x.checkUnsigned(r, claim, form); err != nil {
 		return nil, nil, err
 	}
+	if name := x.service.API.Service.PathParameter; name != "" && form != nil && !form.Has(name) && r.URL.Path != "/" {
+		form.Set(name, r.URL.Path)
+	}
 	op, err := x.route(r, form)
 	if err != nil {
 		return nil, nil, err
@@ -203,6 +207,9 @@ func (x *exchange) carryOut(ctx context.Context, op *protocol.Operation, handler
 		return nil, err
 	}
 	defer leave()
+	if x.service.API.Service.LongPolls {
+		ctx = protocol.WithPoller(ctx, x.poller(leave))
+	}
 	output, err := x.call(ctx, handler, &protocol.Call{
 		Service: x.service.API.Service, Op: op.Name, Caller: x.caller, Input: input, Access: x.service.access(x.caller, op.Name, input),
 	})
@@ -234,7 +241,7 @@ func (x *exchange) call(ctx context.Context, handler protocol.Handler, c *protoc
 func (x *exchange) admit(c *principal.Caller, r *http.Request, claim *sigv4.Claim) {
 	c.SourceIP, c.VPC, c.Secure, c.TLS = x.remote, x.vpc, x.tls != "", x.tls
 	c.UserAgent, c.Referer, c.Signing = r.UserAgent(), r.Referer(), claim.Signing(r)
-	c.RequestID, c.Region = x.id, x.Region
+	c.RequestID, c.Region, c.Host = x.id, x.Region, r.Host
 	if local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok && x.vpc != "" {
 		c.DialedIP = local.IP.String()
 	}

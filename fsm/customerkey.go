@@ -125,7 +125,9 @@ func AliasesOf(v *View, account AccountID) []KeyAlias {
 const ManagedAliasPrefix = "alias/aws/"
 
 // ManagedAliases are the names of the AWS managed key: one for each service that encrypts.
-var ManagedAliases = []string{"alias/aws/ebs", "alias/aws/s3", "alias/aws/secretsmanager", "alias/aws/ssm"}
+var ManagedAliases = []string{
+	"alias/aws/ebs", "alias/aws/s3", "alias/aws/secretsmanager", "alias/aws/sqs", "alias/aws/ssm",
+}
 
 // KeyScope is where the names of KMS keys are resolved.
 type KeyScope struct {

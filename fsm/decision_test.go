@@ -164,7 +164,7 @@ func TestQuotasOfNewResourcesWaitForTheUpgrade(t *testing.T) {
 	s := newEC2State(t)
 	s.must(&fsm.RaiseLevel{Level: 2})
 	s.must(&fsm.SetQuota{Account: ec2Account, Name: "route-tables", Limit: 1})
-	for _, name := range []string{"fleets", "vpn-gateways", "certificates", "secrets", fsm.QuotaALBs, fsm.QuotaSecretKiB} {
+	for _, name := range []string{"fleets", "vpn-gateways", "certificates", "secrets", "queues", fsm.QuotaALBs, fsm.QuotaSecretKiB, fsm.QuotaQueueMiB} {
 		s.refused(&fsm.SetQuota{Account: ec2Account, Name: name, Limit: 1}, fsm.ErrInvalid)
 	}
 	s.must(&fsm.RaiseLevel{Level: 3})

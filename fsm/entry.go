@@ -46,6 +46,12 @@ func NewBlobs(entry []byte) (out []BlobRef, err error) {
 		for i := range c.Blobs {
 			add(&c.Blobs[i].New)
 		}
+	case *SendMessages:
+		for i := range c.Messages {
+			if b := c.Messages[i].Blob; b != nil {
+				add(&b.Ref)
+			}
+		}
 	case *RecordChunks:
 		for i := range c.Chunks {
 			add(&c.Chunks[i].Ref)

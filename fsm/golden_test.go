@@ -31,6 +31,7 @@ var goldenExamples = slices.Concat(
 	eventGolden,
 	notifyGolden,
 	recycleGolden,
+	messageGolden,
 )
 
 func goldenPath(k Kind) string { return filepath.Join("testdata", "golden", fmt.Sprintf("%d.hex", k)) }

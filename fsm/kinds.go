@@ -20,6 +20,7 @@ import (
 //	1100-1149 shards owed and garbage
 //	1150-1199 chunks of volumes
 //	1200-1249 spans
+//	1250-1299 messages of queues
 var kinds = kindTable(slices.Concat(
 	clusterKinds, refoundKinds,
 	blobKinds,
@@ -51,6 +52,7 @@ var kinds = kindTable(slices.Concat(
 	eventKinds,
 	notifyKinds,
 	spanKinds,
+	messageKinds,
 ))
 
 // kindOf maps the Go type of each command to its number.

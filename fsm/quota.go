@@ -49,7 +49,7 @@ var defaultQuotas = append([]Quota{
 	{Name: QuotaUsers, Limit: MaxUsersPerAccount}, {Name: QuotaIAMGroups, Limit: 300}, {Name: QuotaRoles, Limit: 1_000},
 	{Name: QuotaInstanceProfiles, Limit: 1_000}, {Name: QuotaPolicies, Limit: 1_500},
 	{Name: QuotaSnapshotGiB, Limit: NoLimit}, {Name: QuotaS3Bytes, Limit: NoLimit}, {Name: QuotaALBs, Limit: 50},
-	{Name: QuotaSecretKiB, Limit: 256 << 10},
+	{Name: QuotaSecretKiB, Limit: 256 << 10}, {Name: QuotaQueueMiB, Limit: 10 << 10},
 }, declaredQuotas()...)
 
 // declaredQuotas returns the quotas whose default is part of a kind of resource.
@@ -166,7 +166,7 @@ func (c *SetQuota) Check(v *View) error {
 		return Refuse(ErrNotFound, "account", string(c.Account))
 	}
 	_, known := defaultQuota(c.Name)
-	if IsStorageQuota(c.Name) || c.Name == QuotaALBs || c.Name == QuotaSecretKiB {
+	if IsStorageQuota(c.Name) || c.Name == QuotaALBs || c.Name == QuotaSecretKiB || c.Name == QuotaQueueMiB {
 		known = LevelReached(v, 3) // older members refuse it
 	}
 	for _, t := range resources {

@@ -57,6 +57,7 @@ func oneOfEach(w *Writer, account AccountID) {
 	SnapshotPolicies.Put(w, "policy-1", SnapshotPolicy{ID: "policy-1", Account: account})
 	Certificates.Put(w, "cert-1", Certificate{ID: "cert-1", Account: account})
 	secret := Secret{ID: "secret-1", Account: account, Name: "s", Versions: []SecretVersion{{ID: "1"}}}
+	Queues.Put(w, QueueKey(account, "q"), Queue{ID: "queue-1", Account: account, Name: "q"})
 	Secrets.Put(w, secret.Key(), secret)
 	SecretValues.Put(w, secret.ValueKey("1"), SecretValue{Account: account, KiB: 1})
 	AccountCAs.Put(w, account, AccountCA{Account: account})

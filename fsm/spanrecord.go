@@ -12,6 +12,8 @@ import (
 // spannedTables are the tables with Spanned set.
 var spannedTables = []string{
 	Objects.Name, Versions.Name, nullVersions.Name, Uploads.Name, RenameIntents.Name, RenameReceipts.Name,
+	keyedBlobs.Name, backlogs.Name, messages.Name, messageContents.Name, messageGroups.Name, messageSchedule.Name,
+	messageOnces.Name,
 }
 
 // movedTables have the records that go with a key when it moves to another group.
@@ -53,6 +55,8 @@ func spanRecords(v *View, span Span, from spanPosition) iter.Seq2[spanPosition, 
 				switch {
 				case table == Uploads.Name:
 					records = appendParts(records, v, UploadKey(k))
+				case table == keyedBlobs.Name && owed:
+					records = appendOwed(records, v, &keyedBlobs.record(records[0].Record).Ref)
 				case (table == Objects.Name || table == Versions.Name) && (manifests || owed):
 					records = appendContent(records, v, Objects.record(records[0].Record))
 				}

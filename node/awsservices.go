@@ -23,6 +23,7 @@ import (
 	"hive/awsd/api/s3api"
 	"hive/awsd/api/s3controlapi"
 	"hive/awsd/api/secretsmanagerapi"
+	"hive/awsd/api/sqsapi"
 	"hive/awsd/api/ssmapi"
 	"hive/awsd/api/stsapi"
 	"hive/awsd/api/taggingapi"
@@ -55,6 +56,8 @@ import (
 	"hive/service/rbin"
 	"hive/service/route53"
 	"hive/service/secretsmanager"
+	"hive/service/sqs"
+	"hive/service/sqs/messages"
 	"hive/service/ssm"
 	"hive/service/tagging"
 )
@@ -83,17 +86,18 @@ type platform struct {
 	tuning     func(*fsm.View) cluster.Tuning
 	acme       *acme.Manager
 
-	env     service.Env
-	who     *identity
-	trail   *cloudtrail.Trail
-	objects *s3.Service
-	jobs    *batch.Service
-	compute *ec2.Service
-	imports *vmimport.Manager
-	blocks  ebsdirect.Blocks
-	points  *points.Store
-	notify  *notifications
-	putLog  telemetry.PutFunc
+	env      service.Env
+	who      *identity
+	trail    *cloudtrail.Trail
+	objects  *s3.Service
+	jobs     *batch.Service
+	compute  *ec2.Service
+	imports  *vmimport.Manager
+	blocks   ebsdirect.Blocks
+	points   *points.Store
+	messages *messages.Store
+	notify   *notifications
+	putLog   telemetry.PutFunc
 
 	runsSchedules func() bool // env.Leads, while the clock is steady
 	leaseGrace    func() time.Duration
@@ -126,6 +130,10 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Env: env, Authorize: p.who.client(secretsmanagerapi.API(), nil).Authorize,
 		MayUseKey: p.who.mayUseKey("secretsmanager"), MayPutPolicy: p.who.mayPutSecretPolicy,
 	})
+	queues := sqs.New(sqs.Config{
+		Env: env, Messages: p.messages, PutMetrics: p.points.Put,
+		Authorize: p.who.client(sqsapi.API(), nil).Authorize, MayUseKey: p.who.mayUseKey("sqs"),
+	})
 	zones, bin := route53.New(env), rbin.New(env)
 	zones.PublishedBy, zones.Network = p.zoneServer, endpoint.NewProbeNetwork(env.Control, p.tuning)
 	zones.ClusterName = func(v *fsm.View) string { return p.tuning(v).EndpointName }
@@ -144,6 +152,7 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Register(ssmapi.API(), ssmapi.Bind(parameters)).WithTags("ssm", parameters),
 		Register(secretsmanagerapi.API(), secretsmanagerapi.Bind(secrets), secrets.Controller()).
 			WithTags("secretsmanager", secrets),
+		Register(sqsapi.API(), sqsapi.Bind(queues), queues.Controllers()...).WithTags("sqs", queues),
 		Register(kmsapi.API(), kmsapi.Bind(keys), keys.Controller()).WithTags("kms", keys),
 		Register(cloudwatchapi.API(), cloudwatchapi.Bind(watch), watch.Controller(), watch.BucketController(p.bucketSizes)).
 			WithTags("cloudwatch", watch),
@@ -193,7 +202,7 @@ func (p platform) bucketSizes(ctx context.Context, report func(string, string, i
 
 // awsServices builds the services of a running node.
 func (n *Node) awsServices(
-	objects *s3.Service, jobs *batch.Service, compute *ec2.Service, volumes *ebs.Manager,
+	objects *s3.Service, jobs *batch.Service, compute *ec2.Service, volumes *ebs.Manager, queued *messages.Store,
 ) []Service {
 	return platform{
 		zoneServer: n.zoneServer, tuning: n.tuning.At, acme: n.acme,
@@ -204,7 +213,7 @@ func (n *Node) awsServices(
 		},
 		who: n.who, trail: n.trail, objects: objects, jobs: jobs, compute: compute, putLog: n.putBalancerLog,
 		imports: n.newImports(compute, objects, volumes), blocks: snapshotBlocks{volumes},
-		points: n.points, notify: &n.notify, runsSchedules: n.runsSchedules, leaseGrace: n.lease.Witness.Grace,
+		points: n.points, messages: queued, notify: &n.notify, runsSchedules: n.runsSchedules, leaseGrace: n.lease.Witness.Grace,
 	}.services(n.opts.Services)
 }
 

@@ -5,21 +5,26 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"hive/awsd"
+	"hive/awsd/operation"
 	"hive/ebs"
 	"hive/ec2"
 	"hive/fsm"
+	"hive/gossip"
 	"hive/internal/vfs"
 	"hive/node/cluster"
 	"hive/node/nodedir"
 	"hive/node/placement"
 	"hive/node/recovery"
 	"hive/s3"
+	"hive/service"
+	"hive/service/sqs/messages"
 	"hive/shard"
 )
 
@@ -55,6 +60,7 @@ type serviceSet struct {
 	volumes          *ebs.Manager
 	objects          *s3.Service
 	compute          *ec2.Service
+	messages         *messages.Store
 	accessLogs, jobs interface{ Run(context.Context) error }
 	front            *awsd.Server
 	listeners        []awsd.Listener
@@ -103,12 +109,13 @@ func (n *Node) runServices(ctx context.Context, workers func(*serviceSet) []work
 	n.objects.Store(s3service)
 	logs := n.accessLogs()
 	jobs := n.batchJobs(s3service)
-	registered := n.awsServices(s3service, jobs, compute, volumes)
+	queued := n.openMessages(store)
+	registered := n.awsServices(s3service, jobs, compute, volumes, queued)
 	front := n.frontDoor(endpoints(registered), logs)
 	if err := n.openInstances(volumes, compute, front); err != nil {
 		return errors.Join(err, closeAll(listeners), store.Close())
 	}
-	rows := workers(&serviceSet{store, volumes, s3service, compute, logs, jobs, front, listeners, registered})
+	rows := workers(&serviceSet{store, volumes, s3service, compute, queued, logs, jobs, front, listeners, registered})
 	n.awsAsRoot.set(asRoot(front, n.rootCaller))
 	err = runInOrder(ctx, n.log, 0, rows) // without a limit, because the store must not close under a worker
 	n.serving.set(nil)
@@ -172,11 +179,34 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 		return nil, nil, fmt.Errorf("shard store: %w", err)
 	}
 	s3cfg.Blobs, s3cfg.MayUseKey = store, n.who.mayUseKey("s3")
-	service := s3.New(s3cfg)
-	n.who.authorizer.ObjectTags, n.who.authorizer.ObjectACL = service.ObjectTags, service.ObjectACL
+	objects := s3.New(s3cfg)
+	n.who.authorizer.ObjectTags, n.who.authorizer.ObjectACL = objects.ObjectTags, objects.ObjectACL
 	handler := store.Handler()
 	n.blobs.handler.Store(&handler)
-	n.blobs.objects.Store(service) // before anyone can reach the store, which calls live
+	n.blobs.objects.Store(objects) // before anyone can reach the store, which calls live
 	n.blobs.store.Store(store)
-	return store, service, nil
+	return store, objects, nil
+}
+
+// serviceBlobs implements service.Blobs.
+type serviceBlobs struct{ *shard.Store }
+
+func (b serviceBlobs) Write(ctx context.Context, key string, r io.Reader, size int64) (fsm.BlobRef, []fsm.Owed, error) {
+	ref, owed, err := b.Store.Write(ctx, key, r, size)
+	if errors.Is(err, shard.ErrDiskFull) {
+		err = service.ErrNoSpace
+	}
+	return ref, owed, err
+}
+
+func (n *Node) openMessages(store *shard.Store) *messages.Store {
+	return messages.New(messages.Config{
+		Router: n.router, Blobs: serviceBlobs{store}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+		LowOnSpace: func(nodes []fsm.NodeID) bool {
+			if len(nodes) == 0 {
+				nodes = operation.Each(n.gossip.Members(), func(m gossip.Member) fsm.NodeID { return m.Node })
+			}
+			return slices.ContainsFunc(nodes, func(id fsm.NodeID) bool { return placement.LowOnSpace(n.gossip, id) })
+		},
+	})
 }

@@ -52,6 +52,7 @@ var taggable = map[string][2]string{
 	"s3:accesspoint":                     {"TagResource", "UntagResource"},
 	"s3:bucket":                          {"PutBucketTagging", "PutBucketTagging"},
 	"s3:job":                             {"PutJobTagging", "PutJobTagging"},
+	"sqs":                                {"TagQueue", "UntagQueue"},
 	"secretsmanager:secret":              {"TagResource", "UntagResource"},
 	"ssm:parameter":                      {"AddTagsToResource", "RemoveTagsFromResource"},
 }

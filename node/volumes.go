@@ -80,6 +80,10 @@ func (n *Node) live(ctx context.Context, in index.PartitionSet, yield func(fsm.B
 	if err != nil || !more {
 		return err
 	}
+	err = n.router.KeyedBlobs(ctx, in, func(ref fsm.BlobRef) bool { more = yield(ref); return more })
+	if err != nil || !more {
+		return err
+	}
 	volumes, err := n.guests.volumes.Wait(ctx)
 	if err != nil {
 		return err // the blobs are not known to be garbage, so an error must prevent their deletion

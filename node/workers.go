@@ -110,6 +110,7 @@ func (d *daemon) workerTable() []worker {
 				restartable("instance-metrics", d.measure),
 				restartable("elb-logs", d.elb.logs.Run),
 				restartable("elb-metrics", d.elb.metrics.Run),
+				restartable("queue-watcher", s.messages.Watcher().Run),
 				restartable("service-controllers", runControllers(s.registered)),
 				selfSupervised("console", d.runConsole(s.front)),
 			)

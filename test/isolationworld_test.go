@@ -43,6 +43,7 @@ import (
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/ssm"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"golang.org/x/crypto/ssh"
@@ -76,6 +77,7 @@ func sdkClients(n *rig.Node, k key) map[string]any {
 		"cloudwatch":           cloudwatch.New(cloudwatch.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"dlm":                  dlm.New(dlm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"secretsmanager":       secretsmanager.New(secretsmanager.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
+		"sqs":                  sqs.New(sqs.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"acm":                  acm.New(acm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"rbin":                 rbin.New(rbin.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"ec2-instance-connect": ec2instanceconnect.New(ec2instanceconnect.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
@@ -190,7 +192,7 @@ type step struct{ service, op, input, keep string }
 // tenantOf creates one resource of every kind in an account.
 func tenantOf(ctx context.Context, nodes []*rig.Node, k key, account, name string, shared map[string]string) (*tenantWorld, error) {
 	w := &tenantWorld{who: "root of " + name, clients: sdkClients(nodes[0], k), shared: shared, has: map[string]string{"Account": account, "Password": "Correct-Horse-9-" + name}}
-	for _, kind := range []string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "Parameter", "LastParameter", "Secret", "KeyAlias", "Alarm", "ScalingGroup", "Balancer", "Targets"} {
+	for _, kind := range []string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "Parameter", "LastParameter", "Secret", "QueueName", "DeadName", "KeyAlias", "Alarm", "ScalingGroup", "Balancer", "Targets"} {
 		w.has[kind] = "isolated-" + strings.ToLower(kind) + "-" + name
 	}
 	w.has["Source"] = w.has["Bucket"]
@@ -472,6 +474,11 @@ var networkSteps = []step{
 	{"route53", "CreateReusableDelegationSet", `{"CallerReference":"first"}`, "Delegation=DelegationSet.Id"},
 	{"secretsmanager", "CreateSecret", `{"Name":"$Secret","SecretString":"$Secret","ClientRequestToken":"the-first-version-of-each-secret"}`, "SecretArn=ARN"},
 	{"secretsmanager", "GetSecretValue", `{"SecretId":"$Secret"}`, ""}, // the first read sets LastAccessedDate
+	{"sqs", "CreateQueue", `{"QueueName":"$DeadName"}`, "DeadQueue=QueueUrl"},
+	{"sqs", "GetQueueAttributes", `{"QueueUrl":"$DeadQueue","AttributeNames":["QueueArn"]}`, "DeadArn=Attributes.QueueArn"},
+	{"sqs", "CreateQueue", `{"QueueName":"$QueueName","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"$DeadArn\",\"maxReceiveCount\":9}"}}`, "Queue=QueueUrl"},
+	{"sqs", "SendMessage", `{"QueueUrl":"$Queue","MessageBody":"$QueueName"}`, ""},
+	{"sqs", "ReceiveMessage", `{"QueueUrl":"$Queue","VisibilityTimeout":3600}`, "Receipt=Messages.0.ReceiptHandle"},
 	{"acm", "ImportCertificate", `{"Certificate":"$pemblob","PrivateKey":"$pemkeyblob"}`, "AcmArn=CertificateArn"},
 	{"ec2", "AllocateAddress", `{}`, "NatElastic=AllocationId"},
 	{"ec2", "AllocateAddress", `{}`, "NatSecond=AllocationId"},

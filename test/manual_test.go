@@ -238,6 +238,8 @@ func (r *reader) index() {
 	}
 	r.run("hive index move index-1 --from node2 --to node6", "node2", from, "node6", to)
 	waitFor(r.t, "the move", ready)
+	r.run("hive index split index-0 --at +queues/queue-8")
+	waitFor(r.t, "the split of the queues", ready)
 }
 
 // disks gives node1 and node2 other disks, as the page about them says.
@@ -470,6 +472,8 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	r.run("hive debug bundle")
 
 	r.example("cloudwatch.md")
+	r.example("secrets-manager.md")
+	r.example("sqs.md")
 	r.inspect()
 
 	r.run("hive key list")

@@ -281,6 +281,9 @@ func (t *table) memberCell(m *member, goType string) string {
 	if x := t.xmlName(m); named || x != t.service.defaultXML(capital(m.Name)) {
 		add("x", x)
 	}
+	if t.model.service.Traits["aws.protocols#awsJson1_0"] != nil && t.xmlName(m) != m.Name {
+		add("j", m.Name)
+	}
 	if prefix, uri := m.Traits.namespace(); uri != "" {
 		add("n", prefix+" "+uri)
 	}

@@ -65,6 +65,7 @@ type joiner struct {
 	whole bool // Validate sees to required members and enums
 	// shortTimes: timestamps have no fraction that is 0
 	shortTimes bool
+	keepZeros  []string
 	unions     map[string]reflect.Type // by name
 	done       map[codecKey]*codec
 	enums      map[string][]string // by Go type
@@ -269,6 +270,7 @@ func (j *joiner) fillField(c *codec, f *field, t reflect.Type) (err error) {
 	if f.codec, err = j.codec(f.target, t); err != nil {
 		return fmt.Errorf("%s.%s: %w", c.name, f.name, err)
 	}
+	f.keepZero = t.Kind() == reflect.Int32 && slices.Contains(j.keepZeros, f.name)
 	if f.loc == inHeader || f.loc == inPrefix {
 		f.wire = http.CanonicalHeaderKey(f.wire)
 		if f.time == timeDefault {
@@ -302,7 +304,7 @@ func (c *codec) spelled(s string) string {
 func newJoiner(t *table, a *API) *joiner {
 	j := &joiner{
 		table: t, ec2: a.Service.Protocol == "ec2Query", whole: a.lenient, shortTimes: a.Service.Protocol == "awsQuery", unions: map[string]reflect.Type{},
-		done: map[codecKey]*codec{}, enums: map[string][]string{},
+		done: map[codecKey]*codec{}, enums: map[string][]string{}, keepZeros: a.Service.KeepZeros,
 	}
 	for _, name := range a.Service.Open {
 		j.enums[name] = nil

@@ -103,6 +103,9 @@ func (ec2Dialect) invalid(found []violation) *Error {
 type queryDialect struct{ Complaints }
 
 func (d queryDialect) invalid(found []violation) *Error {
+	if v := found[0]; d.NamesMissing && v.value == "null" {
+		return Errorf(http.StatusBadRequest, "MissingParameter", "The request must contain the parameter %s.", v.member)
+	}
 	if v := found[0]; len(found) == 1 && v.limits != nil && v.limits.pattern != nil && v.rule == v.limits.patternRule() {
 		if words := d.Patterns[v.limits.pattern.text]; words != "" {
 			return Errorf(http.StatusBadRequest, "ValidationError", "The specified value for %s is invalid. %s", v.path, words)

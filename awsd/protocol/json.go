@@ -25,7 +25,7 @@ type jsonReader struct {
 // member returns the value that an object has for a member, or nil.
 func (j jsonReader) member(f *field, object map[string]any) any {
 	if !j.named {
-		return object[f.xml]
+		return object[f.json]
 	}
 	value := object[f.name]
 	if value == "" && f.loc == inLabel { // a path has no empty part
@@ -39,7 +39,7 @@ func (j jsonReader) nameOf(f *field) string {
 	if j.named {
 		return f.name
 	}
-	return f.xml
+	return f.json
 }
 
 // readJSON reads doc into v of c's type: of a structure that is an operation's input the members that have no other
@@ -140,6 +140,7 @@ func (j jsonReader) structure(c *codec, object map[string]any, v reflect.Value) 
 		if err := j.value(f.codec, f.time, j.nameOf(f), value, v.Field(f.index)); err != nil {
 			return err
 		}
+		f.markZero(v.Field(f.index))
 	}
 	if len(missing) > 0 && !j.lenient {
 		return j.dialect.missing(missing)
@@ -221,7 +222,7 @@ func appendJSON(b []byte, c *codec, format timeFormat, v reflect.Value) []byte {
 		return append(b, ']')
 	case kindUnion:
 		if f, value := c.chosen(v); f != nil {
-			return append(appendJSON(append(appendText(append(b, '{'), f.xml), ':'), f.codec, timeEpoch, value), '}')
+			return append(appendJSON(append(appendText(append(b, '{'), f.json), ':'), f.codec, timeEpoch, value), '}')
 		}
 		return append(b, "{}"...)
 	case kindMap:
@@ -259,7 +260,7 @@ func appendObject(b []byte, c *codec, v reflect.Value) []byte {
 		if format == timeDefault || format == timeShort {
 			format = timeEpoch
 		}
-		b = append(appendText(b, f.xml), ':')
+		b = append(appendText(b, f.json), ':')
 		b = appendJSON(b, f.codec, format, v.Field(f.index))
 	}
 	return append(b, '}')

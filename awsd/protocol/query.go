@@ -162,6 +162,7 @@ func (q *queryReader) structure(c *codec, params []param, at, depth int, v refle
 		if err := q.value(f.codec, f, g, depth+1, v.Field(f.index)); err != nil {
 			return err
 		}
+		f.markZero(v.Field(f.index))
 	}
 	q.require(c, seen, prefix)
 	return nil

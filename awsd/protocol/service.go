@@ -40,6 +40,16 @@ type Service struct {
 	// Documents is set for services of awsQuery that speak protocols of documents too.
 	Documents *Documents
 
+	// MaxBody is the largest request in bytes, if that is not 1 MiB. Requests are read whole, except those to S3.
+	MaxBody int64
+	// PathParameter is the parameter that older clients of a query service send as the path of the request.
+	PathParameter string
+	// KeepZeros lists the members in which a 0 arrives as SentZero. Their type in the SDK is int32, so otherwise a
+	// handler could not tell 0 from an absent member.
+	KeepZeros []string
+	// LongPolls is set if handlers call BeginPoll.
+	LongPolls bool
+
 	// Open lists the enums whose values the handlers check, because clients also write them differently.
 	Open []string
 	// Headers refuses a request for headers that the operation's input has no member for. Most services ignore such headers.
@@ -65,6 +75,8 @@ type Words struct {
 type Complaints struct {
 	// Discreet services show neither the invalid value nor the valid values of an enum.
 	Discreet bool
+	// NamesMissing services answer MissingParameter for the first required member that a request lacks.
+	NamesMissing bool
 	// Patterns maps patterns to sentences that replace them in messages.
 	Patterns map[string]string
 	// Members has the codes for single members, in JSON protocols. The row without a member is for all others.

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -23,6 +24,7 @@ import (
 //	t=Shape   what it holds; absent for a simple type, of which the Go type says all. *stream: a stream
 //	q=Name    in a query request, unless it is Field
 //	x=Name    in XML or JSON, unless it is Field (ec2Query: field); of a payload: its document, unless it is root
+//	j=Name    in the JSON of a service that also speaks XML, if that differs
 //	h=Name    an HTTP header     p=Prefix  headers by prefix     u=Name  a query parameter
 //	n=P URI   an XML namespace on the element     d=Format  a timestamp's format
 //	l=1..64  its length     r=1..99  its value     m=7  its pattern by number; with e before of a list's or map's
@@ -156,6 +158,7 @@ type field struct {
 	target    string // its shape in the table
 	query     string
 	xml       string
+	json      string
 	named     bool // the table gives xml
 	loc       location
 	wire      string // the name at loc: a header in canonical form, a prefix, a query parameter
@@ -164,6 +167,7 @@ type field struct {
 	flat      bool
 	attr      bool
 	ignore    bool
+	keepZero  bool
 	required  uint64 // one bit among the structure's required members, 0 when it is not
 	codec     *codec
 
@@ -183,6 +187,7 @@ func parseField(cell string, ec2 bool, patterns map[string]*pattern) (field, err
 			return f, fmt.Errorf("protocol: member %s: %w", f.name, err)
 		}
 	}
+	f.json = cmp.Or(f.json, f.xml)
 	return f, nil
 }
 
@@ -194,6 +199,8 @@ func (f *field) set(key, value string, patterns map[string]*pattern) (err error)
 		f.query = value
 	case "x":
 		f.xml, f.named = value, true
+	case "j":
+		f.json = value
 	case "h":
 		f.loc, f.wire = inHeader, value
 	case "p":

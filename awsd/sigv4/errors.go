@@ -371,8 +371,8 @@ func errBadMD5() *protocol.Error {
 	return refuse(http.StatusBadRequest, "BadDigest", "The Content-MD5 you specified did not match what we received.")
 }
 
-func errFormTooLarge() *protocol.Error {
-	return refuse(http.StatusRequestEntityTooLarge, "RequestEntityTooLarge", "The request is larger than "+strconv.Itoa(maxForm)+" bytes.")
+func errFormTooLarge(limit int64) *protocol.Error {
+	return refuse(http.StatusRequestEntityTooLarge, "RequestEntityTooLarge", "The request is larger than "+strconv.FormatInt(limit, 10)+" bytes.")
 }
 
 // readError words an error of reading a payload; a *protocol.Error is one already.

@@ -31,10 +31,10 @@ type plan struct {
 	form     []byte
 }
 
-// payload finds out how the payload of r is to be read. That of a query service it reads.
-func (v *Verifier) payload(r *http.Request, c *Claim, d dialect) (plan, error) {
+// payload finds out how the payload of r is to be read. That of a query service it reads, up to limit bytes.
+func (v *Verifier) payload(r *http.Request, c *Claim, d dialect, limit int64) (plan, error) {
 	if d != dialectS3 {
-		form, err := readForm(r)
+		form, err := readForm(r, limit)
 		if err != nil {
 			return plan{}, err
 		}

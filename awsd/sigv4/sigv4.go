@@ -9,6 +9,7 @@ package sigv4
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,7 @@ const (
 	globalHome = "us-east-1"        // where clients sign for global services
 	stampForm  = "20060102T150405Z" // of X-Amz-Date
 	emptyHash  = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
-	maxForm    = 1 << 20 // bytes of a query service's payload
+	maxForm    = 1 << 20 // bytes of a query service's payload, unless it has a MaxBody
 	lineBuffer = 4096    // of an aws-chunked reader; also the longest line of its framing
 )
 
@@ -122,7 +123,7 @@ func (v *Verifier) verify(r *http.Request, c *Claim, service *protocol.Service, 
 	if err != nil {
 		return nil, nil, err
 	}
-	plan, err := v.payload(r, c, d)
+	plan, err := v.payload(r, c, d, cmp.Or(service.MaxBody, maxForm))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -184,7 +185,7 @@ func (v *Verifier) Open(r *http.Request, service *protocol.Service) (*Body, erro
 
 // openUnsigned makes the reader of a payload that no signature of Version 4 covers.
 func (v *Verifier) openUnsigned(r *http.Request, c *Claim, d dialect) (*Body, error) {
-	plan, err := v.payload(r, c, d)
+	plan, err := v.payload(r, c, d, maxForm)
 	if err != nil {
 		return nil, err
 	}
@@ -233,16 +234,16 @@ func (v *Verifier) checkTime(c *Claim, d dialect) error {
 }
 
 // readForm reads the whole payload of a query service.
-func readForm(r *http.Request) ([]byte, error) {
+func readForm(r *http.Request, limit int64) ([]byte, error) {
 	if r.Body == nil || r.Body == http.NoBody {
 		return nil, nil
 	}
-	if r.ContentLength > maxForm {
-		return nil, errFormTooLarge()
+	if r.ContentLength > limit {
+		return nil, errFormTooLarge(limit)
 	}
-	size := max(r.ContentLength, 0)
+	size := min(max(r.ContentLength, 0), maxForm) // more only as it arrives: the sender is not authenticated yet
 	b := make([]byte, 0, size+1)
-	limited := io.LimitReader(r.Body, maxForm+1)
+	limited := io.LimitReader(r.Body, limit+1)
 	for {
 		if len(b) == cap(b) {
 			b = append(b, 0)[:len(b)]
@@ -250,8 +251,8 @@ func readForm(r *http.Request) ([]byte, error) {
 		n, err := limited.Read(b[len(b):cap(b)])
 		b = b[:len(b)+n]
 		switch {
-		case len(b) > maxForm:
-			return nil, errFormTooLarge()
+		case int64(len(b)) > limit:
+			return nil, errFormTooLarge(limit)
 		case err == io.EOF:
 			return b, nil
 		case err != nil:

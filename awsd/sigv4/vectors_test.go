@@ -100,7 +100,7 @@ func TestAWSSuite(t *testing.T) {
 				}
 			}
 			if vec.body != "" {
-				plan, err := (&Verifier{}).payload(r, c, dialectQuery)
+				plan, err := (&Verifier{}).payload(r, c, dialectQuery, int64(len(vec.body)))
 				if err != nil {
 					t.Fatal(err)
 				}

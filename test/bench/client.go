@@ -39,6 +39,7 @@ type ask struct {
 	service             string // "s3" when empty
 	body                []byte
 	form                bool
+	target              string // the operation of a JSON protocol
 	checked             bool   // sends the body's MD5
 	want                []byte // the expected body; nil accepts any
 	expect              int    // expected status; 0 means 200
@@ -160,6 +161,9 @@ func (c *client) head(a ask) []byte {
 	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n", a.method, target, c.addr, len(a.body))
 	if a.form {
 		b.WriteString("Content-Type: application/x-www-form-urlencoded\r\n")
+	}
+	if a.target != "" {
+		fmt.Fprintf(&b, "Content-Type: application/x-amz-json-1.0\r\nX-Amz-Target: %s\r\n", a.target)
 	}
 	if a.checked {
 		sum := md5.Sum(a.body)

@@ -34,6 +34,8 @@ type plan struct {
 	guestFio     time.Duration // measuring time of each run of fio inside a guest
 	guestPgbench time.Duration // likewise of pgbench, in whole seconds
 
+	backlog int // messages that wait in a queue
+
 	users int           // number in one account
 	crowd time.Duration // time limit for creating them
 
@@ -45,12 +47,12 @@ type plan struct {
 var (
 	full = plan{cell: 2500 * time.Millisecond, objects: 10_000, fill: 25 * time.Second, failures: 5, rounds: 3,
 		blockCell: 800 * time.Millisecond, blockRuns: 3, guestFio: 2 * time.Second, guestPgbench: 4 * time.Second,
-		rbdCell: 30 * time.Second,
-		users:   100_000, crowd: 4 * time.Minute, boots: 3, boot: 2 * time.Minute, settle: 500 * time.Millisecond}
+		rbdCell: 30 * time.Second, backlog: 1_000_000,
+		users: 100_000, crowd: 4 * time.Minute, boots: 3, boot: 2 * time.Minute, settle: 500 * time.Millisecond}
 	quick = plan{cell: 400 * time.Millisecond, objects: 2_000, fill: 6 * time.Second, failures: 1, rounds: 1,
 		blockCell: 300 * time.Millisecond, blockRuns: 1, guestFio: time.Second, guestPgbench: time.Second,
-		rbdCell: 3 * time.Second,
-		users:   5_000, crowd: 20 * time.Second, boots: 1, settle: 200 * time.Millisecond}
+		rbdCell: 3 * time.Second, backlog: 20_000,
+		users: 5_000, crowd: 20 * time.Second, boots: 1, settle: 200 * time.Millisecond}
 )
 
 func main() {
@@ -60,12 +62,15 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == volumeCommand {
 		exit(serveVolume(os.Args[2:], os.Stdout))
 	}
+	if len(os.Args) > 2 && os.Args[1] == natsCommand {
+		exit(serveNATS(os.Args[2]))
+	}
 	bin := flag.String("bin", "bin/hive", "the binary")
 	baseline := flag.String("baseline", "", "another binary to compare with, such as the last release")
 	minio := flag.String("minio", ".tools/minio/bin/minio", "MinIO's binary")
 	short := flag.Bool("quick", false, "less of everything")
 	nodes := flag.String("nodes", "1,3", "sizes of the clusters")
-	tables := flag.String("tables", "objects,cluster,rebuild,tenants,iam,nbd,rbd,inguest,guests,scale", "what to measure")
+	tables := flag.String("tables", "objects,cluster,rebuild,tenants,queues,iam,nbd,rbd,inguest,guests,scale", "what to measure")
 	servers := regexp.MustCompile("")
 	flag.TextVar(servers, "servers", servers, "the block servers whose names match this regular expression")
 	cell := flag.Duration("cell", 0, "measuring time of each row of the table cluster; 2.5s, or 0.4s with -quick")
@@ -194,6 +199,11 @@ func (b *bench) tables(ctx context.Context) error {
 	if slices.Contains(b.only, "tenants") {
 		if err := b.tenants(ctx); err != nil {
 			return fmt.Errorf("two accounts: %w", err)
+		}
+	}
+	if slices.Contains(b.only, "queues") {
+		if err := b.queues(ctx); err != nil {
+			return fmt.Errorf("queues: %w", err)
 		}
 	}
 	if slices.Contains(b.only, "iam") {

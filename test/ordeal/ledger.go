@@ -46,13 +46,24 @@ func httpsConfig(c *rig.Cluster, n *rig.Node) (aws.Config, error) {
 
 const (
 	ledgerBucket = "ledger"
-	firstObjects = 40 // written before any event, so possibly by a release without secrets
+	firstObjects = 40 // written before any event, so possibly by a release without the other services
 )
 
-// isSecret reports whether an entry of the ledger is a secret instead of an object.
-func isSecret(number int) bool { return number > firstObjects && number%5 == 0 }
+type entryFunc func(ctx context.Context, cfg aws.Config, number int) error
 
-// ledger writes numbered objects and secrets, each once, and remembers which were acknowledged.
+// entryKind returns how an entry of the ledger is written and checked.
+func entryKind(number int) (write, check entryFunc) {
+	switch {
+	case number <= firstObjects:
+	case number%5 == 0:
+		return createSecret, checkSecret
+	case number%11 == 0 && number < 10_000: // stays below the quota of queues
+		return createMessage, checkMessage
+	}
+	return putObject, checkObject
+}
+
+// ledger writes numbered objects, secrets and messages, each once, and remembers which were acknowledged.
 type ledger struct {
 	next atomic.Int64
 
@@ -90,10 +101,8 @@ func (l *ledger) create(ctx context.Context, cfg aws.Config) error {
 }
 
 func (l *ledger) put(ctx context.Context, cfg aws.Config) error {
-	number, write := int(l.next.Add(1)), putObject
-	if isSecret(number) {
-		write = createSecret
-	}
+	number := int(l.next.Add(1))
+	write, _ := entryKind(number)
 	if err := write(ctx, cfg, number); err != nil {
 		return err
 	}
@@ -119,26 +128,28 @@ func (l *ledger) acknowledged() []int {
 }
 
 func checkObjects(ctx context.Context, cfg aws.Config, numbers []int) error {
-	client := s3.NewFromConfig(cfg)
 	for _, number := range numbers {
-		if isSecret(number) {
-			if err := checkSecret(ctx, cfg, number); err != nil {
-				return err
-			}
-			continue
+		_, check := entryKind(number)
+		if err := check(ctx, cfg, number); err != nil {
+			return err
 		}
-		out, err := client.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(ledgerBucket), Key: aws.String(strconv.Itoa(number))})
-		if err != nil {
-			return fmt.Errorf("object %d: %w", number, err)
-		}
-		body, err := io.ReadAll(out.Body)
-		out.Body.Close()
-		if err != nil {
-			return fmt.Errorf("object %d: %w", number, err)
-		}
-		if !bytes.Equal(body, objectBody(number)) {
-			return fmt.Errorf("object %d has wrong bytes", number)
-		}
+	}
+	return nil
+}
+
+func checkObject(ctx context.Context, cfg aws.Config, number int) error {
+	in := &s3.GetObjectInput{Bucket: aws.String(ledgerBucket), Key: aws.String(strconv.Itoa(number))}
+	out, err := s3.NewFromConfig(cfg).GetObject(ctx, in)
+	if err != nil {
+		return fmt.Errorf("object %d: %w", number, err)
+	}
+	defer out.Body.Close()
+	body, err := io.ReadAll(out.Body)
+	if err != nil {
+		return fmt.Errorf("object %d: %w", number, err)
+	}
+	if !bytes.Equal(body, objectBody(number)) {
+		return fmt.Errorf("object %d has wrong bytes", number)
 	}
 	return nil
 }

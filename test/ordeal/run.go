@@ -127,7 +127,8 @@ func (r *run) all(ctx context.Context) error {
 	for i := range r.clients {
 		workers = append(workers, newClient(r, i+1))
 	}
-	workers = append(workers, newShared(r, max(r.clients/2, 2)), newExpiring(r), newMoving(r), newSecrets(r))
+	workers = append(workers, newShared(r, max(r.clients/2, 2)), newExpiring(r), newMoving(r))
+	workers = append(workers, newSecrets(r), newQueueing(r, false), newQueueing(r, true))
 	if r.nodes >= placedNodes {
 		workers = append(workers, newReshaping(r))
 	}

@@ -141,6 +141,7 @@ case $target in
     test/scripts/conda.sh terraform terraform 'terraform-provider-aws>=6.46'
     test/scripts/conda.sh minio minio-server
     test/scripts/conda.sh mc minio-client
+    test/scripts/conda.sh celery celery boto3 pycurl
     ;;
   *)
     echo "install.sh: no such target: $target" >&2

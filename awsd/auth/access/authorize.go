@@ -55,7 +55,7 @@ func NewAuthorizer(group Group, sealer Sealer, clock func() time.Time) *Authoriz
 //
 //   - The policy or a grant of a KMS key must allow a request too, also that of the root user.
 //
-//   - A secret's policy can allow a request from its own account, and can deny one like a bucket's.
+//   - The policy of a secret or a queue can allow a request from its own account, and can deny one like a bucket's.
 //
 // The policy of the VPC endpoint by which an instance's request has come must allow everything too.
 //
@@ -85,7 +85,7 @@ func (a *Authorizer) Authorize(ctx context.Context, service *protocol.Service, c
 			return err
 		}
 	}
-	if ask.has(secretActions) {
+	if slices.ContainsFunc(ask.need, hasAttachedPolicy) {
 		if err := a.readAttached(ask); err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ type question struct {
 	need     []protocol.Access
 	buckets  map[fsm.BucketName]bucketPolicy // the buckets in need that have a policy; nil if none has
 	keys     map[string]*policy.Document     // the policies of KMS keys in need, by ARN; nil if there is none
-	attached map[string]*policy.Document     // likewise for secrets
+	attached map[string]*policy.Document     // likewise for secrets and queues
 }
 
 // has tells whether an action with the prefix is needed. A resource's policy counts whichever service is called.

@@ -16,6 +16,7 @@ type Caller struct {
 	VPC       string // ARN of the VPC that SourceIP belongs to; "" for a request from outside
 	DialedIP  string // address in that VPC to which the client has connected
 	Endpoint  string // id of the VPC endpoint by which the request has come; "" without one. The Authorizer fills it in.
+	Host      string // the request's Host header
 	Secure    bool
 	TLS       string // TLS version of the connection, such as "1.3"; "" without TLS
 	UserAgent string

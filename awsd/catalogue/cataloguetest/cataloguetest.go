@@ -78,7 +78,7 @@ func (w *watch) check(r *http.Request, status int, header http.Header, body []by
 	}
 	e, err := read(header.Get("Content-Type"), body)
 	if code, _, ok := strings.Cut(header.Get("X-Amzn-Query-Error"), ";"); ok {
-		e.code, e.services = code, []string{"monitoring"}
+		e.code, e.services = code, []string{"monitoring", "sqs"}
 	}
 	if err == nil {
 		var wrong []error

@@ -109,6 +109,11 @@ func (k *blobCheck) state(v *fsm.View, span fsm.Span) error {
 			}
 		}
 	}
+	for key, b := range fsm.KeyedBlobsFrom(v, "") {
+		if span.Contains(fsm.ObjectID(key)) && !k.begin(b.Ref, fsm.KeyedBlobOwner(key)) {
+			return context.Cause(k.ctx)
+		}
+	}
 	fsm.ChunksFrom(v, "", "", func(_ string, c fsm.Chunk) bool {
 		if _, named := slices.BinarySearchFunc(k.ids, c.Ref.ID, compareBlobs); !named {
 			return k.ctx.Err() == nil // no map had it any more, and it was deleted before it could be sent

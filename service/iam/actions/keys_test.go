@@ -123,6 +123,9 @@ func typeOf(arn string) string {
 		}
 		return "bucket"
 	}
+	if strings.HasPrefix(arn, "arn:aws:sqs:") {
+		return "queue"
+	}
 	parts := strings.Split(arn, ":")
 	kind, _, _ := strings.Cut(parts[min(5, len(parts)-1)], "/")
 	return kind

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"hive/awsd/protocol"
 	"hive/fsm"
@@ -167,6 +168,29 @@ var rules = map[string]rule{
 	"secretsmanager UpdateSecret":                     ruleOf(updateSecret),
 	"secretsmanager UpdateSecretVersionStage":         ruleOf(updateSecretStage),
 	"secretsmanager ValidateResourcePolicy":           ruleOf(validateSecretPolicy),
+	"sqs AddPermission":                               onQueue[sqs.AddPermissionInput](),
+	"sqs CancelMessageMoveTask":                       ruleOf(cancelMove),
+	"sqs ChangeMessageVisibility":                     onQueue[sqs.ChangeMessageVisibilityInput](),
+	"sqs ChangeMessageVisibilityBatch":                onQueue[sqs.ChangeMessageVisibilityBatchInput](),
+	"sqs CreateQueue":                                 ruleOf(createQueue),
+	"sqs DeleteMessage":                               onQueue[sqs.DeleteMessageInput](),
+	"sqs DeleteMessageBatch":                          onQueue[sqs.DeleteMessageBatchInput](),
+	"sqs DeleteQueue":                                 onQueue[sqs.DeleteQueueInput](),
+	"sqs GetQueueAttributes":                          onQueue[sqs.GetQueueAttributesInput](),
+	"sqs GetQueueUrl":                                 ruleOf(getQueueURL),
+	"sqs ListDeadLetterSourceQueues":                  onQueue[sqs.ListDeadLetterSourceQueuesInput](),
+	"sqs ListMessageMoveTasks":                        ruleOf(listMoves),
+	"sqs ListQueueTags":                               onQueue[sqs.ListQueueTagsInput](),
+	"sqs ListQueues":                                  ruleOf(listQueues),
+	"sqs PurgeQueue":                                  onQueue[sqs.PurgeQueueInput](),
+	"sqs ReceiveMessage":                              onQueue[sqs.ReceiveMessageInput](),
+	"sqs RemovePermission":                            onQueue[sqs.RemovePermissionInput](),
+	"sqs SendMessage":                                 onQueue[sqs.SendMessageInput](),
+	"sqs SendMessageBatch":                            onQueue[sqs.SendMessageBatchInput](),
+	"sqs SetQueueAttributes":                          onQueue[sqs.SetQueueAttributesInput](),
+	"sqs StartMessageMoveTask":                        ruleOf(startMove),
+	"sqs TagQueue":                                    ruleOf(tagQueue),
+	"sqs UntagQueue":                                  ruleOf(untagQueue),
 	"ssm AddTagsToResource":                           ruleOf(addParameterTags),
 	"ssm DeleteParameter":                             ruleOf(deleteParameter),
 	"ssm DeleteParameters":                            ruleOf(deleteParameters),

@@ -15,7 +15,7 @@ func TestEveryRowCanBeRead(t *testing.T) {
 			t.Errorf("%s has no rows", s)
 		}
 	}
-	if Rows("sqs") != nil {
+	if Rows("lambda") != nil {
 		t.Error("a service without a file has rows")
 	}
 }
@@ -33,7 +33,7 @@ func TestLookupTellsOfEveryRow(t *testing.T) {
 			}
 		}
 	}
-	for _, x := range [][2]string{{"ec2", "resource"}, {"ec2", "all"}, {"ec2", "let"}, {"ec2", "#"}, {"ec2", ""}, {"ec2", "Describe"}, {"sqs", "SendMessage"}, {"s3", "RunInstances"}} {
+	for _, x := range [][2]string{{"ec2", "resource"}, {"ec2", "all"}, {"ec2", "let"}, {"ec2", "#"}, {"ec2", ""}, {"ec2", "Describe"}, {"lambda", "Invoke"}, {"s3", "RunInstances"}} {
 		if row, ok := Lookup(x[0], x[1]); ok {
 			t.Errorf("%v: %+v", x, row)
 		}
@@ -59,7 +59,7 @@ func TestAccessLevelsAreSane(t *testing.T) {
 		for _, r := range Rows(s) {
 			reads := slices.ContainsFunc(reading, func(p string) bool { return strings.HasPrefix(r.Operation, p) })
 			switch r.Operation {
-			case "GenerateCredentialReport", "GenerateServiceLastAccessedDetails", "GenerateOrganizationsAccessReport":
+			case "GenerateCredentialReport", "GenerateServiceLastAccessedDetails", "GenerateOrganizationsAccessReport", "ReceiveMessage":
 				reads = true // AWS counts these as reading
 			case "GetWebIdentityToken", "GetDelegatedAccessToken":
 				reads = false // and these not

@@ -1,4 +1,5 @@
-// Submits every form of KMS, Parameter Store, Secrets Manager, Route 53, alarms, snapshot schedules and the Recycle Bin.
+// Submits every form of KMS, Parameter Store, Secrets Manager, SQS, Route 53, alarms, snapshot schedules and the Recycle
+// Bin.
 import { strict as assert } from 'node:assert';
 import { api, env, fill, flow, open, press, step, type Visit, write } from './lab';
 import { act, confirmDelete, gone, jump, retag, review, reviewWithList, search, shows, until } from './resources';
@@ -98,6 +99,30 @@ async function secrets(v: Visit) {
 	await act(v, 'Restore secret');
 	await shows(v, 'Set value');
 	await api(v, 'secretsmanager/DeleteSecret', { SecretId, ForceDeleteWithoutRecovery: true });
+}
+
+async function queues(v: Visit) {
+	await api(v, 'sqs/CreateQueue', { QueueName: 'dead.fifo', Attributes: { FifoQueue: 'true' } });
+	await open(v, '/queues');
+	await act(v, 'Create queue', { wrong: { Name: 'my jobs', FIFO: true }, right: { Name: 'jobs' } });
+	const visibility = 'Visibility timeout (seconds)';
+	await act(v, 'Edit settings', {
+		wrong: { [visibility]: '99999', 'Dead-letter queue': 'dead.fifo', 'Maximum receives': '1' },
+		right: { [visibility]: '60' },
+	});
+	await act(v, 'Send message', { right: { 'Message body': '<b>order 7</b>', 'Message group ID': 'shop' } });
+	await act(v, 'Poll for messages');
+	await shows(v, '<b>order 7</b>');
+	await reviewWithList(v, 'queue', 'jobs.fifo');
+	await act(v, 'Poll for messages');
+	await shows(v, 'No messages are available.');
+	await open(v, '/queues/dead.fifo');
+	await act(v, 'Start redrive');
+	await shows(v, /completed/i);
+	await open(v, '/queues/jobs.fifo');
+	await confirmDelete(v, 'Purge queue', 'jobs.fifo');
+	await confirmDelete(v, 'Delete queue', 'jobs.fifo');
+	await api(v, 'sqs/DeleteQueue', { QueueUrl: 'dead.fifo' });
 }
 
 async function route53(v: Visit) {
@@ -298,7 +323,7 @@ async function globalSearch(v: Visit) {
 }
 
 await flow(async (v) => {
-	for (const part of [kms, parameters, secrets, route53, alarms, schedules, recycleBin, globalSearch]) {
+	for (const part of [kms, parameters, secrets, queues, route53, alarms, schedules, recycleBin, globalSearch]) {
 		await step(v, part.name, () => part(v));
 	}
 });

@@ -13,6 +13,7 @@ import { nameInARN } from '../services/elb';
 import { kmsKeys } from '../services/kms';
 import { loadBalancers } from '../services/loadbalancers';
 import { parameters } from '../services/parameters';
+import { queues } from '../services/queues';
 import { bins, retentionRules } from '../services/recyclebin';
 import { domain, hostedZones, listRecords, recordID, recordValues } from '../services/route53';
 import { secrets } from '../services/secrets';
@@ -225,6 +226,7 @@ export const accountSources: Source[] = [
 	ofKind(hostedZones),
 	ofKind(parameters),
 	ofKind(secrets),
+	ofKind(queues),
 	ofKind(alarms),
 	ofKind(lifecyclePolicies),
 	ofKind(retentionRules),

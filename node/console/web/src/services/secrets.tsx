@@ -11,11 +11,11 @@ import { timeColumn } from '../resource/columns';
 import { Integer, SelectOne } from '../resource/fields';
 import { type Kind, openDetail, pagesOf } from '../resource/kind';
 import { Section } from '../resource/list';
-import { LoadFailure, useResource } from '../resource/load';
+import { LoadFailure } from '../resource/load';
+import { ResourcePolicy } from '../resource/policy';
 import { resource, secretsmanager as t, words } from '../text';
 import { Button, Card, Copied } from '../ui/basic';
 import { Area, Text } from '../ui/form';
-import { JSONEditor } from '../ui/lazy';
 import { keyOptions } from './kms';
 
 type Detail = Secret & { SecretId: string };
@@ -166,23 +166,15 @@ function Versions({ of }: { of: Detail }) {
 }
 
 function Policy({ of: { SecretId } }: { of: Detail }) {
-	const { data, error } = useResource((signal) => call('secretsmanager/GetResourcePolicy', { SecretId }, signal));
-	const policy = data?.ResourcePolicy;
-	const edit = form({
-		name: t.editPolicy,
-		edits: true,
-		wide: true,
-		initial: { SecretId, ResourcePolicy: policy ?? JSON.stringify({ Version: '2012-10-17', Statement: [] }, null, 2) },
-		fields: (bind) => <JSONEditor label={t.policy} {...bind('ResourcePolicy')} />,
-		submit: (input) => call('secretsmanager/PutResourcePolicy', { ...input, BlockPublicPolicy: true }),
-	});
-	const remove = destructive(t.deletePolicy, t.deletePolicyWarning, () =>
-		call('secretsmanager/DeleteResourcePolicy', { SecretId }),
-	);
 	return (
-		<Card title={t.policy} actions={<ActionButtons actions={[!!data && edit, !!policy && remove]} />}>
-			<LoadFailure of={error} />
-			{policy ? <Copied text={policy} block /> : data && <p class="quiet">{t.noPolicy}</p>}
-		</Card>
+		<ResourcePolicy
+			load={async (signal) => ({
+				policy: (await call('secretsmanager/GetResourcePolicy', { SecretId }, signal)).ResourcePolicy,
+			})}
+			save={(ResourcePolicy) =>
+				call('secretsmanager/PutResourcePolicy', { SecretId, ResourcePolicy, BlockPublicPolicy: true })
+			}
+			remove={() => call('secretsmanager/DeleteResourcePolicy', { SecretId })}
+		/>
 	);
 }

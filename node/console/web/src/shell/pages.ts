@@ -8,6 +8,7 @@ import {
 	Globe,
 	HardDrive,
 	Hexagon,
+	Inbox,
 	KeyRound,
 	LockKeyhole,
 	type LucideIcon,
@@ -75,6 +76,10 @@ export const pageGroups: { name?: string; pages: PageEntry[] }[] = [
 			page('target-groups', shell.targetGroups, Target, () => import('../services/targetgroups')),
 			page('route53', shell.route53, Globe, () => import('../services/route53')),
 		],
+	},
+	{
+		name: shell.applications,
+		pages: [page('queues', shell.queues, Inbox, () => import('../services/queues'))],
 	},
 	{
 		name: shell.security,

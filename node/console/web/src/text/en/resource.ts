@@ -1,4 +1,9 @@
 export const resource = {
+	policy: 'Resource policy',
+	noPolicy: 'Only the policies of users and roles apply.',
+	editPolicy: 'Edit resource policy',
+	deletePolicy: 'Delete resource policy',
+	deletePolicyWarning: 'Whoever only this policy allows loses access, and whoever it denies may gain access.',
 	denied: 'You do not have permission to view this',
 	deniedHint: 'Ask an administrator of your account to allow this action.',
 	notFound: (id: string) => `${id} was not found. It may have been deleted.`,

@@ -1,0 +1,55 @@
+package fsm
+
+import (
+	"encoding/hex"
+	"path/filepath"
+	"reflect"
+	"testing"
+)
+
+var (
+	goldenMessage = Message{
+		ID: MessageID{1}, Sent: 2, Size: 3, Group: "g", Visible: 5, Receipt: 6, Receives: 7, FirstReceive: 8, LastReceive: 9,
+	}
+	goldenHandle  = MessageHandle{Seq: 1, ID: MessageID{2}}
+	goldenKeyed   = BlobRef{ID: BlobID{1}, Partition: 2, K: 3, M: 4, Size: 5}
+	goldenContent = MessageContent{Key: []byte{1}, Data: []byte{2}}
+)
+
+var messageGolden = []Command{
+	&SendMessages{Queue: "queue-1", Now: 3, LimitMiB: 4, Moved: true, Messages: []NewMessage{{
+		Message: goldenMessage, Content: goldenContent, Once: "s1",
+		Blob: &NewBlob{goldenKeyed, []Owed{{Shard: 1, Node: "n-a", Keepers: []NodeID{"n-b"}}}},
+	}}},
+	&ReceiveMessages{Queue: "queue-1", Most: 2, Now: 3, Until: 4, Receipt: 5, Once: "r1"},
+	&HideMessages{Queue: "queue-1", Changes: []VisibilityChange{{goldenHandle, 3, 4}}},
+	&DeleteMessages{Queue: "queue-1", Messages: []MessageHandle{goldenHandle}, Now: 3, Dropped: true},
+	&PurgeMessages{Queue: "queue-1"},
+	&ExpireMessages{Queue: "queue-1", Now: 2, SentBefore: 3, All: true},
+}
+
+func TestGoldenBytesOfTheRecordsOfServicesStay(t *testing.T) {
+	tags, trusted := []Tag{{Key: "k", Value: "v"}}, []Trusted{{ARN: "arn", ID: "AIDA1"}}
+	for name, record := range map[string]any{
+		Secrets.Name: Secret{
+			ID: "secret-1", Account: "1", Name: "n", ARN: "arn", Description: "d", KeyName: "k", Tags: tags,
+			Versions: []SecretVersion{{ID: "v", Stages: []string{"s"}, Key: "k", Created: 4, Accessed: 5}},
+			Created:  9, Changed: 10, Accessed: 11, Deletion: 12, Policy: "{}", Trusted: trusted,
+		},
+		SecretValues.Name: SecretValue{Account: "1", Sealed: []byte{2}, Binary: true, KiB: 4},
+		Queues.Name: Queue{
+			ID: "queue-1", Account: "1", Name: "n", Tags: tags, Created: 5, Changed: 6, Policy: "{}", Trusted: trusted,
+			Moves:         []MoveTask{{"t", MoveRunning, 3, "to", []QueueID{"queue-2"}, 6, 7, 8, "f"}},
+			QueueSettings: QueueSettings{20, 21, 22, 23, 24, "dead", 26, "byQueue", []string{"arn"}, true, "k", 31, true, true, true},
+		},
+		backlogs.Name:        Backlog{1, 2, 3, 4, 5, 6, 7, 8},
+		messageSchedule.Name: scheduled{1},
+		messageOnces.Name:    MessageOnce{1, []uint64{2}, MessageID{3}, 4},
+		keyedBlobs.Name:      KeyedBlob{goldenKeyed},
+	} {
+		if field := zeroField(reflect.ValueOf(record)); field != "" {
+			t.Errorf("%s: the example does not fill %s", name, field)
+		}
+		checkGolden(t, filepath.Join("testdata", "records", name+".hex"), hex.EncodeToString(must(encoder.Marshal(record))))
+	}
+}
