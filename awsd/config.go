@@ -37,6 +37,8 @@ type Service struct {
 	Website func(bucket string) (*protocol.Website, error)
 	// AccessLog is told of requests to buckets. It is nil for services without buckets.
 	AccessLog protocol.AccessLog
+	// Pages serves unsigned GET requests below /-/NAME/, where NAME is the signing name. It may be nil.
+	Pages http.Handler
 	// Control is S3 Control, a second API whose requests are signed for S3. Only S3 has it.
 	Control *Service
 	// Denied replaces the Authorizer's error for a call without permission. It may be nil.

@@ -33,9 +33,19 @@ func (f *front) servePage(w http.ResponseWriter, r *http.Request) bool {
 	case strings.HasPrefix(r.URL.Path, pathLogin) && f.Login != nil:
 		f.Login.ServeHTTP(w, r)
 	default:
-		return false
+		return f.serveServicePage(w, r)
 	}
 	return true
+}
+
+func (f *front) serveServicePage(w http.ResponseWriter, r *http.Request) bool {
+	for _, s := range f.Services {
+		if s.Pages != nil && strings.HasPrefix(r.URL.Path, "/-/"+s.API.Service.Name+"/") {
+			s.Pages.ServeHTTP(w, r)
+			return true
+		}
+	}
+	return false
 }
 
 // answerHealth reports that the server runs, or whether it can answer requests.

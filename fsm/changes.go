@@ -15,6 +15,7 @@ var (
 	AccountTable  AnyTable = accounts
 	ClusterTable  AnyTable = clusters
 	NoticeTable   AnyTable = notices
+	BacklogTable  AnyTable = backlogs
 	AuditTable    AnyTable = auditEvents
 	OpenCallTable AnyTable = openCalls
 	// PlacementTables decide which nodes have which shards.

@@ -11,5 +11,8 @@ type IdentitySigner struct {
 	Key  []byte `cbor:"2,keyasint"` // PKCS #1, sealed with SealedIdentityKey
 }
 
-// IdentitySigners has the signer under the key Singleton.
+// TopicSigner is the key in IdentitySigners of the signer of SNS's messages.
+const TopicSigner = "sns"
+
+// IdentitySigners has the signer of identity documents under the key Singleton.
 var IdentitySigners = Table[string, IdentitySigner]{Name: "identity-signer"}

@@ -54,6 +54,7 @@ const (
 	ByBucket        IndexName = "bucket"
 	ByScalingGroup  IndexName = "scaling-group"
 	ByUnfinished    IndexName = "unfinished" // for activities that go on: their scaling group
+	ByEndpoint      IndexName = "endpoint"   // for subscriptions: Subscription.EndpointKey
 
 	ByPlacementGroup IndexName = "placement-group"
 )

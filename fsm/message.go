@@ -112,10 +112,10 @@ func BacklogOf(v *View, q QueueID) Backlog {
 }
 
 // QueuesAfter iterates over the queues with a Backlog whose IDs are above after.
-func QueuesAfter(v *View, after QueueID) iter.Seq[QueueID] {
-	return func(yield func(QueueID) bool) {
-		for key := range backlogs.From(v, after.key("\x00")) {
-			if !yield(QueueID(key[len(queueBucket)+1 : len(key)-1])) {
+func QueuesAfter(v *View, after QueueID) iter.Seq2[QueueID, Backlog] {
+	return func(yield func(QueueID, Backlog) bool) {
+		for key, b := range backlogs.From(v, after.key("\x00")) {
+			if !yield(QueueID(key[len(queueBucket)+1:len(key)-1]), b) {
 				return
 			}
 		}

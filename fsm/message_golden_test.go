@@ -30,6 +30,7 @@ var messageGolden = []Command{
 
 func TestGoldenBytesOfTheRecordsOfServicesStay(t *testing.T) {
 	tags, trusted := []Tag{{Key: "k", Value: "v"}}, []Trusted{{ARN: "arn", ID: "AIDA1"}}
+	attributes := map[string]string{"k": "v"}
 	for name, record := range map[string]any{
 		Secrets.Name: Secret{
 			ID: "secret-1", Account: "1", Name: "n", ARN: "arn", Description: "d", KeyName: "k", Tags: tags,
@@ -41,6 +42,16 @@ func TestGoldenBytesOfTheRecordsOfServicesStay(t *testing.T) {
 			ID: "queue-1", Account: "1", Name: "n", Tags: tags, Created: 5, Changed: 6, Policy: "{}", Trusted: trusted,
 			Moves:         []MoveTask{{"t", MoveRunning, 3, "to", []QueueID{"queue-2"}, 6, 7, 8, "f"}},
 			QueueSettings: QueueSettings{20, 21, 22, 23, 24, "dead", 26, "byQueue", []string{"arn"}, true, "k", 31, true, true, true},
+		},
+		Topics.Name: Topic{
+			ID: "topic-1", Account: "1", Name: "n", Tags: tags, Policy: "{}", Trusted: trusted, Attributes: attributes,
+		},
+		Subscriptions.Name: Subscription{
+			ID: "subscription-1", Account: "1", Topic: "n", Protocol: "p", Endpoint: "e", Sealed: []byte{6}, Asked: 7,
+			Authenticated: true, Attributes: attributes, Principal: "arn",
+		},
+		ScalingMessages.Name: ScalingMessage{
+			Account: "1", Source: "from", Destination: "to", Role: "arn", Subject: "s", Fields: attributes, Time: 7,
 		},
 		backlogs.Name:        Backlog{1, 2, 3, 4, 5, 6, 7, 8},
 		messageSchedule.Name: scheduled{1},

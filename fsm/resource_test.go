@@ -58,6 +58,11 @@ func oneOfEach(w *Writer, account AccountID) {
 	Certificates.Put(w, "cert-1", Certificate{ID: "cert-1", Account: account})
 	secret := Secret{ID: "secret-1", Account: account, Name: "s", Versions: []SecretVersion{{ID: "1"}}}
 	Queues.Put(w, QueueKey(account, "q"), Queue{ID: "queue-1", Account: account, Name: "q"})
+	topic := Topic{ID: "topic-1", Account: account, Name: "t"}
+	subscription := Subscription{ID: "subscription-1", Account: account, Topic: topic.Name}
+	Topics.Put(w, topic.Key(), topic)
+	Subscriptions.Put(w, subscription.Key(), subscription)
+	ScalingMessages.Put(w, Key(string(account), "1"), ScalingMessage{Account: account})
 	Secrets.Put(w, secret.Key(), secret)
 	SecretValues.Put(w, secret.ValueKey("1"), SecretValue{Account: account, KiB: 1})
 	AccountCAs.Put(w, account, AccountCA{Account: account})

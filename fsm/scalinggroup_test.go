@@ -75,7 +75,7 @@ func TestHooksTellWhereAnInstanceMoves(t *testing.T) {
 		"AutoScalingGroup EC2":      {State: "Terminating:Wait"},
 		"WarmPool EC2":              {State: "Warmed:Terminating:Wait"},
 	} {
-		if origin, destination := m.move(); origin+" "+destination != want {
+		if origin, destination := m.Move(); origin+" "+destination != want {
 			t.Errorf("%s: from %s to %s, want %s", m.State, origin, destination, want)
 		}
 	}

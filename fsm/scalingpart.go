@@ -75,7 +75,7 @@ func tellHooks(w *Writer, _ InstanceID, old, now *ScalingMember) {
 	if now.Ends() || now.Origin == FromGroup {
 		what, transition = "terminate", "autoscaling:EC2_INSTANCE_TERMINATING"
 	}
-	origin, destination := now.move()
+	origin, destination := now.Move()
 	for _, h := range now.Hooks {
 		if known[h.Token] {
 			continue
@@ -90,8 +90,8 @@ func tellHooks(w *Writer, _ InstanceID, old, now *ScalingMember) {
 	}
 }
 
-// move returns where an instance that waits for hooks comes from, and where it goes.
-func (x *ScalingMember) move() (origin, destination string) {
+// Move returns where an instance that waits for hooks comes from, and where it goes.
+func (x *ScalingMember) Move() (origin, destination string) {
 	place := FromGroup
 	if x.Warmed() {
 		place = FromWarmPool

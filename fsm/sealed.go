@@ -129,6 +129,9 @@ var sealedTables = []sealedTable{
 	sealedBy(&SecretValues, func(key string, x *SecretValue) []SealedValue {
 		return []SealedValue{{Value: &x.Sealed, Context: SecretValueContext(key)}}
 	}),
+	sealedIn(&Subscriptions, func(x *Subscription) []SealedValue {
+		return []SealedValue{{Value: &x.Sealed, Context: x.SealContext()}}
+	}),
 	sealedIn(&CustomerKeys, func(x *CustomerKey) (out []SealedValue) {
 		for i := range x.Versions {
 			out = append(out, SealedValue{Value: &x.Versions[i].Sealed, Context: CustomerKeyContext(x.ID, x.Versions[i].Number)})

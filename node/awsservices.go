@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"maps"
+	"net/http"
 	"time"
 
 	"hive/awsd"
@@ -23,6 +24,7 @@ import (
 	"hive/awsd/api/s3api"
 	"hive/awsd/api/s3controlapi"
 	"hive/awsd/api/secretsmanagerapi"
+	"hive/awsd/api/snsapi"
 	"hive/awsd/api/sqsapi"
 	"hive/awsd/api/ssmapi"
 	"hive/awsd/api/stsapi"
@@ -56,6 +58,7 @@ import (
 	"hive/service/rbin"
 	"hive/service/route53"
 	"hive/service/secretsmanager"
+	"hive/service/sns"
 	"hive/service/sqs"
 	"hive/service/sqs/messages"
 	"hive/service/ssm"
@@ -75,6 +78,12 @@ func (s Service) WithTags(key string, source tagging.Source) Service {
 	return s
 }
 
+// WithPages sets awsd.Service.Pages.
+func (s Service) WithPages(pages http.Handler) Service {
+	s.Pages = pages
+	return s
+}
+
 // Register returns the registration of a service without special routing.
 func Register(api *protocol.API, handlers protocol.Handlers, controllers ...reconcile.Loop) Service {
 	return Service{awsd.Service{API: api, Handlers: handlers}, controllers, tagging.Sources{}}
@@ -85,6 +94,8 @@ type platform struct {
 	zoneServer func(*fsm.View, fsm.HostedZone) string
 	tuning     func(*fsm.View) cluster.Tuning
 	acme       *acme.Manager
+	apiURL     func() string
+	mail       func() (sns.MailServer, error)
 
 	env      service.Env
 	who      *identity
@@ -119,10 +130,10 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 	})
 	lifecycle := dlm.New(dlm.Config{Env: scheduled, Compute: dlm.EC2{Client: compute, Snapshots: p.compute}})
 	watch := cloudwatch.New(cloudwatch.Config{
-		Env: env, Points: p.points, Actions: cloudwatch.Executor{Env: env, EC2: compute, Send: p.notify.send},
+		Env: env, Points: p.points, Actions: cloudwatch.Executor{Env: env, EC2: compute, Send: p.notify.send, Messenger: &p.notify.messenger},
 	})
 	scaling := autoscaling.New(autoscaling.Config{
-		Env: env, Types: p.compute, Metrics: watch, Targets: balancing,
+		Env: env, Types: p.compute, Metrics: watch, Targets: balancing, Send: p.notify.messenger.Send,
 		Compute: autoscaling.EC2{Env: env, Client: compute, Instances: p.compute, Grace: p.leaseGrace},
 	})
 	parameters := ssm.New(ssm.Config{Env: env, MayUseKey: p.who.mayUseKey("ssm")})
@@ -134,6 +145,12 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Env: env, Messages: p.messages, PutMetrics: p.points.Put,
 		Authorize: p.who.client(sqsapi.API(), nil).Authorize, MayUseKey: p.who.mayUseKey("sqs"),
 	})
+	p.notify.messenger.SQS = p.who.client(sqsapi.API(), sqsapi.Bind(queues))
+	topics := sns.New(sns.Config{
+		Env: env, Messages: p.messages, PutMetrics: p.points.Put, SQS: p.notify.messenger.SQS, MayUseKey: p.who.mayUseKey("sns"),
+		Endpoint: p.apiURL, Dial: endpoint.NewGuestNetwork(env.Control, p.tuning).Dial, Mail: p.mail,
+	})
+	p.notify.messenger.SNS = p.who.client(snsapi.API(), snsapi.Bind(topics))
 	zones, bin := route53.New(env), rbin.New(env)
 	zones.PublishedBy, zones.Network = p.zoneServer, endpoint.NewProbeNetwork(env.Control, p.tuning)
 	zones.ClusterName = func(v *fsm.View) string { return p.tuning(v).EndpointName }
@@ -153,10 +170,11 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Register(secretsmanagerapi.API(), secretsmanagerapi.Bind(secrets), secrets.Controller()).
 			WithTags("secretsmanager", secrets),
 		Register(sqsapi.API(), sqsapi.Bind(queues), queues.Controllers()...).WithTags("sqs", queues),
+		Register(snsapi.API(), snsapi.Bind(topics), topics.Controllers()...).WithTags("sns", topics).WithPages(topics),
 		Register(kmsapi.API(), kmsapi.Bind(keys), keys.Controller()).WithTags("kms", keys),
 		Register(cloudwatchapi.API(), cloudwatchapi.Bind(watch), watch.Controller(), watch.BucketController(p.bucketSizes)).
 			WithTags("cloudwatch", watch),
-		Register(autoscalingapi.API(), autoscalingapi.Bind(scaling), scaling.Controller()).
+		Register(autoscalingapi.API(), autoscalingapi.Bind(scaling), scaling.Controller(), scaling.Sender()).
 			WithTags("autoscaling", scaling),
 		Register(dlmapi.API(), dlmapi.Bind(lifecycle), lifecycle.Controller()).WithTags("dlm", lifecycle),
 		Register(elbapi.API(), elbapi.Bind(balancing), balancing.Controller()).
@@ -206,6 +224,7 @@ func (n *Node) awsServices(
 ) []Service {
 	return platform{
 		zoneServer: n.zoneServer, tuning: n.tuning.At, acme: n.acme,
+		apiURL: func() string { return n.publicURL(cluster.APIPort) }, mail: n.mailServer,
 		env: service.Env{
 			Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Leads: n.control.IsLeader,
 			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
@@ -221,6 +240,7 @@ func (n *Node) awsServices(
 func Services(extra ...func(service.Env) Service) []awsd.Service {
 	p := platform{
 		who: &identity{users: iam.New(iam.Config{})}, objects: s3.New(s3.Config{}), compute: ec2.New(ec2.Config{}),
+		notify: new(notifications),
 	}
 	p.imports = vmimport.New(p.compute.Core, vmimport.Config{})
 	return endpoints(p.services(extra))

@@ -55,10 +55,10 @@ func (u tenant) bucket(t *testing.T, name string) {
 // createBackup has the cluster write a backup into dir.
 func createBackup(t *testing.T, c *testcluster.Cluster, dir string) admin.Backup {
 	t.Helper()
-	return backUp(t, c, admin.BackupRequest{To: &admin.BackupPlace{Directory: dir}})
+	return takeBackup(t, c, admin.BackupRequest{To: &admin.BackupPlace{Directory: dir}})
 }
 
-func backUp(t *testing.T, c *testcluster.Cluster, request admin.BackupRequest) (made admin.Backup) {
+func takeBackup(t *testing.T, c *testcluster.Cluster, request admin.BackupRequest) (made admin.Backup) {
 	t.Helper()
 	err := c.Nodes[0].Admin.Stream(t.Context(), "POST", "/v1/backups", request, func(p admin.Progress) {
 		if p.Backup != nil {

@@ -105,7 +105,7 @@ func (n *Node) natsURL() string {
 	if kept != "" && errors.Is(n.checkPromoted(), errStandby) {
 		return ""
 	}
-	text, err := cluster.OpenURL(n.box, kept)
+	text, err := cluster.OpenURL(n.box, cluster.KeyNATSURL, kept)
 	if err != nil {
 		n.log.Error("events cannot be sent", "err", err)
 		return kept

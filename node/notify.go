@@ -5,21 +5,43 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/node/cluster"
 	"hive/s3"
 	"hive/s3/notify"
+	"hive/service"
+	"hive/service/sns"
 )
 
-// notifications holds the notifier while it runs.
+// notifications connects the services that send notifications to their destinations.
 type notifications struct {
-	now atomic.Pointer[notify.Notifier]
+	now       atomic.Pointer[notify.Notifier] // while it runs
+	messenger service.Messenger               // set before the services start
+}
+
+// fromBucket returns the function with which S3 sends a bucket's message to a queue or topic.
+func (x *notifications) fromBucket(region string) notify.SendFunc {
+	return func(ctx context.Context, bucket, arn string, body []byte) error {
+		by := principal.Service{
+			Name: principal.BucketService, SourceARN: "arn:aws:s3:::" + bucket, SourceAccount: principal.AccountOf(arn),
+		}
+		return x.messenger.Send(ctx, by.Caller(region), arn, "Amazon S3 Notification", string(body))
+	}
+}
+
+// mailServer returns the settings of the SMTP server.
+func (n *Node) mailServer() (sns.MailServer, error) {
+	t := n.tuning.Current()
+	url, err := cluster.OpenURL(n.box, cluster.KeySMTPURL, t.SMTPURL)
+	return sns.MailServer{URL: url, From: t.SMTPFrom}, err
 }
 
 // notifier returns the worker that delivers the event notifications of buckets where this node leads an index group.
 func (n *Node) notifier(objects *s3.Service) *notify.Notifier {
 	return notify.New(notify.Config{
 		Region: n.cfg.Region, Control: n.control, Router: n.router, Rules: objects.NotificationRules,
-		Open: n.openTargetSecret, Clock: n.clock.Now, Log: n.log,
+		Open: n.openTargetSecret, Send: n.notify.fromBucket(n.cfg.Region), Clock: n.clock.Now, Log: n.log,
 	})
 }
 

@@ -126,7 +126,7 @@ func TestMessagesSurviveARotationAndARestore(t *testing.T) {
 	}
 	key, dir := newKey(t, c), t.TempDir()
 	rotate(t, c.Nodes[0], fsm.KeyStorage)
-	made := backUp(t, c, admin.BackupRequest{To: &admin.BackupPlace{Directory: dir}, Data: true})
+	made := takeBackup(t, c, admin.BackupRequest{To: &admin.BackupPlace{Directory: dir}, Data: true})
 	from := must(archive.Open(ctx, must(archive.At(fsm.BackupPlace{Directory: dir}, "")), made.Name, key))
 	c.Nodes[0].Stop()
 	restored, _ := testcluster.Restore(t, 1, from)

@@ -164,6 +164,7 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 		Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		MayList: n.who.mayList(), MaySee: n.who.maySee(), Agreed: n.timesync.ExpiryTime, Keys: n.keys,
 		Router:        n.router,
+		Notify:        n.notify.fromBucket(n.cfg.Region),
 		AcceptUSEast1: func() bool { return n.tuning.Current().AcceptUSEast1 },
 		PublicBuckets: func() bool { return n.tuning.Current().PublicBuckets },
 	}
@@ -201,6 +202,7 @@ func (b serviceBlobs) Write(ctx context.Context, key string, r io.Reader, size i
 
 func (n *Node) openMessages(store *shard.Store) *messages.Store {
 	return messages.New(messages.Config{
+		Control: n.control, Keys: n.keys,
 		Router: n.router, Blobs: serviceBlobs{store}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		LowOnSpace: func(nodes []fsm.NodeID) bool {
 			if len(nodes) == 0 {

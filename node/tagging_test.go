@@ -52,13 +52,17 @@ var taggable = map[string][2]string{
 	"s3:accesspoint":                     {"TagResource", "UntagResource"},
 	"s3:bucket":                          {"PutBucketTagging", "PutBucketTagging"},
 	"s3:job":                             {"PutJobTagging", "PutJobTagging"},
+	"sns":                                {"TagResource", "UntagResource"},
 	"sqs":                                {"TagQueue", "UntagQueue"},
 	"secretsmanager:secret":              {"TagResource", "UntagResource"},
 	"ssm:parameter":                      {"AddTagsToResource", "RemoveTagsFromResource"},
 }
 
 func TestNoKindIsMissingFromTheTaggingAPI(t *testing.T) {
-	covered := map[string]bool{"tag": true, "autoscaling:launchconfiguration": true} // neither has tags
+	covered := map[string]bool{
+		"tag": true, "autoscaling:launchconfiguration": true, "sns:subscription": true, // these have no tags
+		"sns:topic": true, "sqs:queue": true, // their ARNs have no type
+	}
 	for kind := range taggable {
 		service, _, _ := strings.Cut(kind, ":")
 		covered[service], covered[strings.ToLower(kind)] = true, true
@@ -175,8 +179,8 @@ func TestTheTaggingAPIReachesEveryKind(t *testing.T) {
 			}
 		}
 		t.Log(kind)
-		arn, service := wantTags(1), kind[:strings.Index(kind, ":")+1]
-		add, remove := service+action[0], service+action[1]
+		service, _, _ := strings.Cut(kind, ":")
+		arn, add, remove := wantTags(1), service+":"+action[0], service+":"+action[1]
 		denied(r.tag(r.except(add, when("StringEquals", "aws:RequestTag/k", "v")), arn, "k"))
 		denied(r.untag(r.except(remove, when("ForAnyValue:StringEquals", "aws:TagKeys", "env")), arn, "env"))
 		if kind != "s3:bucket" && !strings.HasPrefix(kind, "route53:") { // their own APIs have no such condition either

@@ -13,6 +13,7 @@ import (
 	"hive/fsm"
 	"hive/index"
 	"hive/s3/notify"
+	"hive/service"
 )
 
 // This file has the notification configurations of buckets. notificationrule.go checks them, and package notify acts on them.
@@ -42,29 +43,54 @@ func (s *Service) PutBucketNotificationConfiguration(ctx context.Context, c *pri
 	if err := s.checkDestinations(b.Owner, all, aws.ToBool(in.SkipDestinationValidation)); err != nil {
 		return nil, err
 	}
+	test, err := s.testEvent(ctx, *in.Bucket)
+	if err == nil && !aws.ToBool(in.SkipDestinationValidation) {
+		err = s.testDestinations(ctx, *in.Bucket, all, test)
+	}
+	if err != nil {
+		return nil, err
+	}
 	if err := s.configure(ctx, c, q, in, nil); err != nil || len(all) == 0 {
 		return &sdk.PutBucketNotificationConfigurationOutput{}, err
 	}
-	return &sdk.PutBucketNotificationConfigurationOutput{}, s.notifyFromNow(ctx, *in.Bucket, all)
+	return &sdk.PutBucketNotificationConfigurationOutput{}, s.notifyFromNow(ctx, *in.Bucket, all, test)
 }
 
-// notifyFromNow has the index groups keep their notices, so that no change after the request is missed. The first group sends the test
-// messages.
-func (s *Service) notifyFromNow(ctx context.Context, bucket string, all []destination) error {
+func (s *Service) testEvent(ctx context.Context, bucket string) ([]byte, error) {
 	request := ""
 	if o := fsm.OriginOf(ctx); o != nil {
 		request = o.Request
 	}
-	text, err := notify.TestEvent(s.cfg.Clock(), bucket, request)
-	if err != nil {
-		return err
+	return notify.TestEvent(s.cfg.Clock(), bucket, request)
+}
+
+// testDestinations sends the test message to each queue and topic, and refuses one that does not take it.
+func (s *Service) testDestinations(ctx context.Context, bucket string, all []destination, test []byte) error {
+	tested := map[string]bool{}
+	for _, d := range all {
+		if !d.own || tested[d.arn] {
+			continue
+		}
+		tested[d.arn] = true
+		if err := s.cfg.Notify(ctx, bucket, d.arn, test); service.IsFinal(err) {
+			return invalidArgument.says("Unable to validate the following destination configurations", "ArgumentName1", d.arn,
+				"ArgumentValue1", "The destination "+d.kind.noun+" does not allow S3 to publish notifications from this bucket: "+err.Error())
+		} else if err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// notifyFromNow has the index groups keep their notices, so that no change after the request is missed. The first group sends the test
+// messages of targets.
+func (s *Service) notifyFromNow(ctx context.Context, bucket string, all []destination, test []byte) error {
 	var tests []fsm.Postponed
 	told := map[string]bool{}
 	for i := range all {
 		if name := all[i].target; name != "" && !told[name] && all[i].kind.tested {
 			told[name] = true
-			tests = append(tests, fsm.Postponed{Target: name, Order: bucket, Body: text})
+			tests = append(tests, fsm.Postponed{Target: name, Order: bucket, Body: test})
 		}
 	}
 	var first sync.Once
@@ -106,6 +132,9 @@ func (s *Service) NotificationRules(config fsm.BucketConfig) ([]notify.Rule, err
 	for _, d := range destinations(in.(*sdk.PutBucketNotificationConfigurationInput).NotificationConfiguration) { //nolint:forcetypeassert // see configured
 		if name, minIO := d.name(); name != "" {
 			r := notify.Rule{ID: aws.ToString(*d.id), Target: name, MinIO: minIO, Prefix: d.filtered("prefix"), Suffix: d.filtered("suffix")}
+			if !minIO {
+				r.ARN = d.arn
+			}
 			for _, e := range d.events {
 				r.Events = append(r.Events, string(e))
 			}

@@ -20,7 +20,8 @@ const (
 	maxFilterValue  = 1024
 )
 
-// destination is a configuration for a queue, a topic or a function. Hive has none of these: all of them are notification targets.
+// destination is a configuration for a queue, a topic or a function. Unless the account has that queue or topic, it names
+// a notification target.
 type destination struct {
 	kind   destinationKind
 	arn    string
@@ -28,6 +29,7 @@ type destination struct {
 	events []types.Event
 	filter *types.NotificationConfigurationFilter
 	target string // the name of the target, once it is known to exist
+	own    bool   // the account has the queue or topic
 }
 
 type destinationKind struct {
@@ -195,6 +197,9 @@ func (s *Service) findTargets(owner fsm.AccountID, all []destination, anyTarget 
 		missing = nil
 		for i := range all {
 			d := &all[i]
+			if d.own = fsm.HasDestination(v, s.cfg.Region, owner, d.arn); d.own {
+				continue
+			}
 			name, minIO := d.name()
 			t, ok := fsm.NotificationTargets.Get(v, name)
 			parts := strings.SplitN(d.arn, ":", 6)

@@ -21,6 +21,7 @@ import (
 	"hive/fsm"
 	"hive/index"
 	"hive/s3/multimd5"
+	"hive/s3/notify"
 )
 
 // Group is a Raft group's replicated state machine, as raftnode runs it.
@@ -62,6 +63,7 @@ type Config struct {
 	// MayList reports whether a caller may list the objects of a bucket.
 	MayList func(ctx context.Context, c *principal.Caller, bucket, key string) (bool, error)
 	Keys    Keys
+	Notify  notify.SendFunc
 	// MayUseKey reports whether the service may use a KMS key on behalf of a caller.
 	MayUseKey func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
 }

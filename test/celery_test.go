@@ -36,6 +36,8 @@ func TestCeleryProcessesEveryTaskThroughALostNodeAndALostWorker(t *testing.T) {
 	tools, err := filepath.Abs("../.tools/celery/bin")
 	must(t, err)
 	writeFile(t, dir+"/shop.py", fmt.Appendf(nil, celeryApp, c.Nodes[1].IP, rig.Region))
+	// The worker polls with the CAs of certifi, whatever AWS_CA_BUNDLE says.
+	writeFile(t, dir+"/certifi.py", fmt.Appendf(nil, "def where(): return %q", c.CA))
 	must(t, os.Mkdir(dir+"/done", 0o700))
 	env := append(root(c).env(), "AWS_CA_BUNDLE="+c.CA, "PYTHONPATH="+dir, "C_FORCE_ROOT=1")
 	start := func() (stop func()) {
@@ -50,10 +52,11 @@ func TestCeleryProcessesEveryTaskThroughALostNodeAndALostWorker(t *testing.T) {
 	}
 	await := func(n int) {
 		waitFor(t, fmt.Sprint(n, " tasks"), func() error {
-			if done, err := os.ReadDir(dir + "/done"); err != nil || len(done) < n {
-				return fmt.Errorf("%d are done: %w", len(done), err)
+			done, err := os.ReadDir(dir + "/done")
+			if err == nil && len(done) < n {
+				return fmt.Errorf("%d are done", len(done))
 			}
-			return nil
+			return err
 		})
 	}
 	_, err = command(t, env, tools+"/python", "-c",
@@ -67,6 +70,7 @@ func TestCeleryProcessesEveryTaskThroughALostNodeAndALostWorker(t *testing.T) {
 	stop()
 	defer start()()
 	await(tasks)
+	must(t, c.Nodes[0].Start())
 	waitFor(t, "an empty queue", func() error {
 		out := awsCLI(t, c.Nodes[2], root(c), "sqs", "get-queue-attributes", "--queue-url", "celery", "--output", "text",
 			"--attribute-names", "ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible")

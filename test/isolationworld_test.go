@@ -43,6 +43,7 @@ import (
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/ssm"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
@@ -77,6 +78,7 @@ func sdkClients(n *rig.Node, k key) map[string]any {
 		"cloudwatch":           cloudwatch.New(cloudwatch.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"dlm":                  dlm.New(dlm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"secretsmanager":       secretsmanager.New(secretsmanager.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
+		"sns":                  sns.New(sns.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"sqs":                  sqs.New(sqs.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"acm":                  acm.New(acm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"rbin":                 rbin.New(rbin.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
@@ -192,7 +194,7 @@ type step struct{ service, op, input, keep string }
 // tenantOf creates one resource of every kind in an account.
 func tenantOf(ctx context.Context, nodes []*rig.Node, k key, account, name string, shared map[string]string) (*tenantWorld, error) {
 	w := &tenantWorld{who: "root of " + name, clients: sdkClients(nodes[0], k), shared: shared, has: map[string]string{"Account": account, "Password": "Correct-Horse-9-" + name}}
-	for _, kind := range []string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "Parameter", "LastParameter", "Secret", "QueueName", "DeadName", "KeyAlias", "Alarm", "ScalingGroup", "Balancer", "Targets"} {
+	for _, kind := range []string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "Parameter", "LastParameter", "Secret", "QueueName", "DeadName", "TopicName", "KeyAlias", "Alarm", "ScalingGroup", "Balancer", "Targets"} {
 		w.has[kind] = "isolated-" + strings.ToLower(kind) + "-" + name
 	}
 	w.has["Source"] = w.has["Bucket"]
@@ -479,6 +481,8 @@ var networkSteps = []step{
 	{"sqs", "CreateQueue", `{"QueueName":"$QueueName","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"$DeadArn\",\"maxReceiveCount\":9}"}}`, "Queue=QueueUrl"},
 	{"sqs", "SendMessage", `{"QueueUrl":"$Queue","MessageBody":"$QueueName"}`, ""},
 	{"sqs", "ReceiveMessage", `{"QueueUrl":"$Queue","VisibilityTimeout":3600}`, "Receipt=Messages.0.ReceiptHandle"},
+	{"sns", "CreateTopic", `{"Name":"$TopicName"}`, "Topic=TopicArn"},
+	{"sns", "Subscribe", `{"TopicArn":"$Topic","Protocol":"sqs","Endpoint":"$DeadArn"}`, "Subscription=SubscriptionArn"},
 	{"acm", "ImportCertificate", `{"Certificate":"$pemblob","PrivateKey":"$pemkeyblob"}`, "AcmArn=CertificateArn"},
 	{"ec2", "AllocateAddress", `{}`, "NatElastic=AllocationId"},
 	{"ec2", "AllocateAddress", `{}`, "NatSecond=AllocationId"},

@@ -474,6 +474,7 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	r.example("cloudwatch.md")
 	r.example("secrets-manager.md")
 	r.example("sqs.md")
+	r.example("sns.md")
 	r.inspect()
 
 	r.run("hive key list")

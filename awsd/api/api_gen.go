@@ -25,6 +25,7 @@ func All() []Info {
 		{"s3", "s3", "restXml"},
 		{"s3control", "s3", "restXmlPaths"},
 		{"secretsmanager", "secretsmanager", "awsJson1_1"},
+		{"sns", "sns", "awsQuery"},
 		{"sqs", "sqs", "awsQuery"},
 		{"ssm", "ssm", "awsJson1_1"},
 		{"sts", "sts", "awsQuery"},

@@ -97,7 +97,7 @@ func (t Tuning) checkReadable(v *fsm.View) error {
 	if !fsm.LevelReached(v, 2) && !reflect.DeepEqual(t, first) || !fsm.LevelReached(v, 3) && t.Compat != (Compat{}) {
 		return fsm.ErrNewer
 	}
-	if t.AcceptUSEast1 && !fsm.LevelReached(v, 3) {
+	if (t.AcceptUSEast1 || t.SMTPURL != "" || t.SMTPFrom != "") && !fsm.LevelReached(v, 3) {
 		return fsm.ErrNewer
 	}
 	return nil

@@ -112,9 +112,7 @@ func (r *Registry) Reseal(ctx context.Context, renew func(sealed []byte, context
 		c, _ := fsm.TheCluster(v)
 		b, err := VerifyBundle(c.Settings.Bundle, c.SigningKey)
 		if err == nil {
-			var next string
-			next, err = renewURL(b.Tuning.NATSURL, renew)
-			again = next != b.Tuning.NATSURL
+			again, err = b.Tuning.renewURLs(renew)
 		}
 		return err
 	})
@@ -122,21 +120,32 @@ func (r *Registry) Reseal(ctx context.Context, renew func(sealed []byte, context
 		return err
 	}
 	return r.Tune(ctx, func(t *Tuning) (err error) {
-		t.NATSURL, err = renewURL(t.NATSURL, renew)
+		_, err = t.renewURLs(renew)
 		return err
 	})
 }
 
-func renewURL(kept string, renew func(sealed []byte, context string) ([]byte, error)) (string, error) {
+func (t *Tuning) renewURLs(renew func(sealed []byte, context string) ([]byte, error)) (changed bool, err error) {
+	for key, value := range t.secretURLs() {
+		next, err := renewURL(key, *value, renew)
+		if err != nil {
+			return false, err
+		}
+		changed, *value = changed || next != *value, next
+	}
+	return changed, nil
+}
+
+func renewURL(key, kept string, renew func(sealed []byte, context string) ([]byte, error)) (string, error) {
 	text, sealed := strings.CutPrefix(kept, sealedURL)
 	if !sealed {
 		return kept, nil
 	}
 	raw, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil {
-		return "", fmt.Errorf("setting nats.url: %w", err)
+		return "", fmt.Errorf("setting %s: %w", key, err)
 	}
-	next, err := renew(raw, sealedURLFor)
+	next, err := renew(raw, sealedURLFor(key))
 	if err != nil || next == nil {
 		return kept, err
 	}

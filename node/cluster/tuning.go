@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/mail"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -48,6 +49,9 @@ type Tuning struct {
 	ExternalHealthChecks bool `json:"external_health_checks,omitempty"`
 	// NATSURL is an external NATS that receives the events instead of the cluster's own.
 	NATSURL string `json:"nats_url,omitempty"`
+	// SMTPURL is the server through which SNS sends e-mail, and SMTPFrom the sender's address.
+	SMTPURL  string `json:"smtp_url,omitempty"`
+	SMTPFrom string `json:"smtp_from,omitempty"`
 	// Issuer is the URL, https://HOST, by which external verifiers of accounts' identity tokens reach the AWS port.
 	Issuer string `json:"issuer,omitempty"`
 	// Reachable are private ranges that instances reach outside of their VPC, besides public addresses.
@@ -150,14 +154,15 @@ func (t Tuning) Settings() [][2]string {
 		{"index.replicas", number(int64(t.IndexReplicas))}, {"index.split-keys", number(int64(t.IndexSplitKeys))},
 		{"instances.cpu-baseline", t.CPUBaseline}, {"instances.guest-integration", yes(t.GuestIntegration)},
 		{"instances.lease", duration(t.Lease)},
-		{"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)}, {"nats.url", t.NATSURL},
+		{"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)}, {KeyNATSURL, t.NATSURL},
 		{"network.driver", driver(t.Switched)}, {"network.encrypted", yes(t.Encrypted)},
 		{"network.reachable", ranges(t.Reachable)}, {"network.underlay-mtu", number(int64(t.UnderlayMTU))},
 		{"placement.auto-rebalance", yes(t.AutoRebalance)}, {"placement.repair-rate", number(t.RepairRate)},
 		{"placement.replace-after", patience(t.PlacesAfter)},
 		{KeyExternalHealthChecks, yes(t.ExternalHealthChecks)},
 		{"s3.accept-us-east-1", yes(t.AcceptUSEast1)},
-		{"s3.acls", yes(t.PublicBuckets)}, {"s3.day", duration(t.LifecycleDay)}, {"s3.replication", number(t.ReplicationRate)}, {"sts.issuer", t.Issuer},
+		{"s3.acls", yes(t.PublicBuckets)}, {"s3.day", duration(t.LifecycleDay)}, {"s3.replication", number(t.ReplicationRate)},
+		{"smtp.from", t.SMTPFrom}, {KeySMTPURL, t.SMTPURL}, {"sts.issuer", t.Issuer},
 		{"traces.percent", fraction(t.TracesShare)}, {"traces.url", t.TracesURL},
 		{"volumes.replace-after", duration(t.ReplaceAfter)}, {"zones.count", number(int64(t.ZoneCount))}}
 	out = append(out, t.Compat.settings()...)
@@ -222,7 +227,12 @@ func driver(switched bool) string {
 
 // Set changes one setting. An empty value restores the default. It returns ErrBadInput for an invalid key or value.
 func (t *Tuning) Set(key, value string) error {
-	bad := func(want string) error { return fmt.Errorf("%w: %s=%s: expected %s", ErrBadInput, key, value, want) }
+	bad := func(want string) error {
+		if t.secretURLs()[key] != nil { // the audit trail keeps the message
+			return fmt.Errorf("%w: %s: expected %s", ErrBadInput, key, want)
+		}
+		return fmt.Errorf("%w: %s=%s: expected %s", ErrBadInput, key, value, want)
+	}
 	n, err := strconv.ParseInt(cmp.Or(value, "0"), 10, 64)
 	isNumber := err == nil && n >= 0
 	if action, ok := strings.CutPrefix(key, "throttle."); ok {
@@ -303,7 +313,7 @@ func (t *Tuning) Set(key, value string) error {
 		if t.RestartAfter = d; d == DefaultRestartAfter {
 			t.RestartAfter = 0
 		}
-	case "nats.url":
+	case KeyNATSURL:
 		u, err := url.Parse(value)
 		if value != "" && (err != nil || u.Host == "" || !slices.Contains([]string{"nats", "tls"}, u.Scheme)) {
 			return bad("nats://HOST:PORT or tls://HOST:PORT, with USER:PASSWORD@ if authentication is required")
@@ -399,6 +409,17 @@ func (t *Tuning) Set(key, value string) error {
 		if t.ReplaceAfter = d; d == DefaultReplaceAfter {
 			t.ReplaceAfter = 0
 		}
+	case "smtp.from":
+		if parsed, err := mail.ParseAddress(value); value != "" && (err != nil || parsed.Address != value) {
+			return bad("an e-mail address, such as cloud@example.com")
+		}
+		t.SMTPFrom = value
+	case KeySMTPURL:
+		u, err := url.Parse(value)
+		if value != "" && (err != nil || u.Hostname() == "" || u.Scheme != "smtp" && u.Scheme != "smtps") {
+			return bad("smtp://HOST[:PORT] or smtps://HOST[:PORT], with USER:PASSWORD@ if authentication is required")
+		}
+		t.SMTPURL = value
 	case "zones.count":
 		if !isNumber || n > maxZoneCount {
 			return bad(fmt.Sprintf("a number of zones from 1 to %d", maxZoneCount))
@@ -411,7 +432,7 @@ func (t *Tuning) Set(key, value string) error {
 			"instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, "+
 			"network.reachable, network.underlay-mtu, placement.auto-rebalance, placement.repair-rate, "+
 			"placement.replace-after, route53.external-checks, s3.accept-us-east-1, "+
-			"s3.acls, s3.day, s3.replication, sts.issuer, throttle.ACTION, "+
+			"s3.acls, s3.day, s3.replication, smtp.from, smtp.url, sts.issuer, throttle.ACTION, "+
 			"traces.percent, traces.url, volumes.replace-after, zones.count", ErrBadInput, key)
 	}
 	return nil

@@ -17,7 +17,7 @@ func TestSettingsAreSetAndTold(t *testing.T) {
 		{"images.mirror", "http://mirror/images"}, {"instances.cpu-baseline", "x86-64-v3"}, {"instances.lease", "30s"},
 		{"instances.guest-integration", "true"}, {"index.replicas", "5"}, {"index.split-keys", "16"},
 		{"network.underlay-mtu", "1500"},
-		{"audit.keep", "1000"}, {"instances.other-zones", "true"}, {"instances.restart-after", "10m"}, {"nats.url", "nats://u:p@host:4222"}, {"sts.issuer", "https://id.example.com:9999"}, {"throttle.*", ""}, {"volumes.replace-after", "1h"}, {"traces.url", "http://collector:4318/v1/traces"}, {"traces.percent", "2.5"},
+		{"audit.keep", "1000"}, {"instances.other-zones", "true"}, {"instances.restart-after", "10m"}, {"nats.url", "nats://u:p@host:4222"}, {"smtp.from", "a@example.com"}, {"smtp.url", "smtps://u:p@host"}, {"sts.issuer", "https://id.example.com:9999"}, {"throttle.*", ""}, {"volumes.replace-after", "1h"}, {"traces.url", "http://collector:4318/v1/traces"}, {"traces.percent", "2.5"},
 		{"network.reachable", "10.1.2.3/16, 192.168.4.0/24"}, {"network.encrypted", "true"}, {"network.driver", "openvswitch"}, {"s3.day", "10s"}, {"s3.acls", "true"},
 		{"s3.accept-us-east-1", "true"}, {"s3.replication", "50"}, {"zones.count", "3"}, {"placement.replace-after", "0"},
 	} {
@@ -25,7 +25,7 @@ func TestSettingsAreSetAndTold(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := fmt.Sprint(have.Settings()); got != "[[acm.acme ] [api.https-only true] [audit.days 30] [audit.keep 1000] [endpoint.address 192.0.2.10] [endpoint.name cloud.example.com] [images.mirror http://mirror/images] [index.replicas 5] [index.split-keys 16] [instances.cpu-baseline x86-64-v3] [instances.guest-integration true] [instances.lease 30s] [instances.other-zones true] [instances.restart-after 10m0s] [nats.url nats://u:p@host:4222] [network.driver openvswitch] [network.encrypted true] [network.reachable 10.1.0.0/16,192.168.4.0/24] [network.underlay-mtu 1500] [placement.auto-rebalance true] [placement.repair-rate 200] [placement.replace-after 0] [route53.external-checks ] [s3.accept-us-east-1 true] [s3.acls true] [s3.day 10s] [s3.replication 50] [sts.issuer https://id.example.com:9999] [traces.percent 2.5] [traces.url http://collector:4318] [volumes.replace-after 1h0m0s] [zones.count 3] [throttle.ec2:* 0.5/1] [throttle.ec2:RunInstances 5/20]]" {
+	if got := fmt.Sprint(have.Settings()); got != "[[acm.acme ] [api.https-only true] [audit.days 30] [audit.keep 1000] [endpoint.address 192.0.2.10] [endpoint.name cloud.example.com] [images.mirror http://mirror/images] [index.replicas 5] [index.split-keys 16] [instances.cpu-baseline x86-64-v3] [instances.guest-integration true] [instances.lease 30s] [instances.other-zones true] [instances.restart-after 10m0s] [nats.url nats://u:p@host:4222] [network.driver openvswitch] [network.encrypted true] [network.reachable 10.1.0.0/16,192.168.4.0/24] [network.underlay-mtu 1500] [placement.auto-rebalance true] [placement.repair-rate 200] [placement.replace-after 0] [route53.external-checks ] [s3.accept-us-east-1 true] [s3.acls true] [s3.day 10s] [s3.replication 50] [smtp.from a@example.com] [smtp.url smtps://u:p@host] [sts.issuer https://id.example.com:9999] [traces.percent 2.5] [traces.url http://collector:4318] [volumes.replace-after 1h0m0s] [zones.count 3] [throttle.ec2:* 0.5/1] [throttle.ec2:RunInstances 5/20]]" {
 		t.Error(got)
 	}
 	for op, want := range map[string]Rate{"RunInstances": {5, 20}, "StopInstances": {0.5, 1}} {
@@ -42,7 +42,7 @@ func TestASettingThatCannotBeIsRefusedAndChangesNothing(t *testing.T) {
 	for _, s := range [][2]string{
 		{"nonsense", "1"}, {"throttle.", "1/1"}, {"throttle.ec2", "1/1"}, {"throttle.*", "0/1"}, {"throttle.*", "NaN"}, {"throttle.*", "1/0"},
 		{"api.https-only", "yes"},
-		{"audit.days", "-1"}, {"audit.days", "x"}, {"audit.keep", "1e9"}, {"nats.url", "http://h"}, {"nats.url", "nats://"},
+		{"audit.days", "-1"}, {"audit.days", "x"}, {"audit.keep", "1e9"}, {"smtp.url", "host:25"}, {"smtp.from", "A <a@example.com>"}, {"nats.url", "http://h"}, {"nats.url", "nats://"},
 		{"network.reachable", "10.0.0.0/7"}, {"network.reachable", "0.0.0.0/0"}, {"network.reachable", "169.254.0.0/16"}, {"network.reachable", "10.1.0.0/16,"},
 		{"network.underlay-mtu", "576"}, {"network.underlay-mtu", "jumbo"},
 		{"network.encrypted", "yes"}, {"network.driver", "ovs"}, {"network.reachable", "127.0.0.0/8"}, {"network.reachable", "10.0.0.1"}, {"network.reachable", "fd00::/8"}, {"network.reachable", "8.8.8.0/24"},

@@ -15,12 +15,13 @@ import (
 	"hive/node/cluster"
 )
 
-// ProbeNetwork connects Route 53's health checks to their endpoints. It dials from the host, so it permits only an
-// account's own public addresses and, if the operator allows it, the internet.
+// ProbeNetwork connects to the hosts that accounts name. It dials from the host, so it permits Route 53's health checks
+// only an account's own public addresses and, if the operator allows it, the internet.
 type ProbeNetwork struct {
 	control fsm.Source
 	tuning  func(*fsm.View) cluster.Tuning
 	router  *dns.Router
+	asGuest bool                // it permits what instances reach
 	zones   fsm.Kept[*sync.Map] // a *dns.Catalog by account
 
 	// Tests replace the host's network.
@@ -37,22 +38,31 @@ func NewProbeNetwork(control fsm.Source, tuning func(*fsm.View) cluster.Tuning) 
 	}
 }
 
-// Permits reports whether an account's health checks may connect to an address.
+// NewGuestNetwork returns a ProbeNetwork that permits what instances reach outside of their VPCs: public addresses, the
+// internet and the setting network.reachable, but no node.
+func NewGuestNetwork(control fsm.Source, tuning func(*fsm.View) cluster.Tuning) *ProbeNetwork {
+	p := NewProbeNetwork(control, tuning)
+	p.asGuest = true
+	return p
+}
+
+// Permits reports whether an account may connect to an address.
 func (p *ProbeNetwork) Permits(v *fsm.View, account fsm.AccountID, a netip.Addr) bool {
 	t := p.tuning(v)
 	if a = a.Unmap(); !a.IsGlobalUnicast() || a.Zone() != "" || a == t.EndpointAddress || isMember(v, a) {
 		return false
 	}
 	public, _ := fsm.Addresses.Get(v, a.String())
-	own := public.Account == account
-	if !own && (!t.ExternalHealthChecks || vpc.IsClosed(a)) {
+	open := public.Account == account || p.asGuest && (public.Account != "" ||
+		slices.ContainsFunc(t.Reachable, func(opened netip.Prefix) bool { return opened.Contains(a) }))
+	if !open && (!p.asGuest && !t.ExternalHealthChecks || vpc.IsClosed(a)) {
 		return false
 	}
 	// The host's networks can have public addresses, and address pools are often part of them.
 	networks, err := p.interfaces()
 	return err == nil && !slices.ContainsFunc(networks, func(network net.Addr) bool {
 		prefix, err := netip.ParsePrefix(network.String())
-		return err != nil || prefix.Addr() == a || !own && prefix.Contains(a)
+		return err != nil || prefix.Addr() == a || !open && prefix.Contains(a)
 	})
 }
 
@@ -104,7 +114,7 @@ func (p *ProbeNetwork) resolve(ctx context.Context, account fsm.AccountID, host 
 	var balancer vpc.DNSAnswer
 	var external bool
 	err = p.control.View(func(v *fsm.View) error {
-		balancer, external = vpc.BalancerAnswer(v, account, rest), p.tuning(v).ExternalHealthChecks
+		balancer, external = vpc.BalancerAnswer(v, account, rest), p.asGuest || p.tuning(v).ExternalHealthChecks
 		return nil
 	})
 	if err != nil || balancer.Service != "" || !external {

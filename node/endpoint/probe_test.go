@@ -14,7 +14,7 @@ import (
 )
 
 // The test replaces the resolver and the dialer, so it sends no packet.
-func TestHealthChecksReachOnlyPermittedAddresses(t *testing.T) {
+func TestHealthChecksAndDeliveriesReachOnlyPermittedAddresses(t *testing.T) {
 	w := nettest.New(t, "n1")
 	own, other := w.Account(1), w.Account(2)
 	w.Decide(func(d *fsm.Draft) {
@@ -62,6 +62,18 @@ func TestHealthChecksReachOnlyPermittedAddresses(t *testing.T) {
 			if dialed != want[i] || errors.Is(err, os.ErrPermission) != (dialed == "") {
 				t.Errorf("%s, external %t: dialed %q, %v; want %q", host, external, dialed, err, want[i])
 			}
+		}
+	}
+
+	p.asGuest, tuning.Reachable = true, []netip.Prefix{netip.MustParsePrefix("172.16.0.0/16")}
+	for host, want := range map[string]string{
+		"10.9.0.2": "10.9.0.2", "172.16.0.5": "172.16.0.5", "out.own.test": "203.0.113.5",
+		"172.31.0.5": "", "192.0.2.1": "", "192.0.2.2": "", "198.51.100.10": "", "lan.own.test": "", "127.0.0.1": "",
+		"169.254.1.1": "", "::ffff:10.0.0.1": "", "fd00::1": "",
+	} {
+		dialed = ""
+		if _, err := p.Dial(t.Context(), own, host, 80); dialed != want || errors.Is(err, os.ErrPermission) != (want == "") {
+			t.Errorf("%s, as a guest: dialed %q, %v; want %q", host, dialed, err, want)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (o *Operator) Settings(ctx context.Context) (admin.Settings, error) {
 			return err
 		}
 		out.Epoch = b.Epoch
-		if b.Tuning.NATSURL, err = cluster.ShownURL(o.cfg.Sealer, b.Tuning.NATSURL); err != nil {
+		if err := b.Tuning.ConvertURLs(o.cfg.Sealer, cluster.ShownURL); err != nil {
 			return err
 		}
 		for _, s := range b.Tuning.Settings() {
@@ -57,14 +57,13 @@ func (o *Operator) ChangeSettings(ctx context.Context, values []admin.Setting) (
 		return admin.Settings{}, err
 	}
 	err := o.operate(short, "", "ChangeSettings", map[string]any{"keys": keys}, func(ctx context.Context) error {
-		return o.cfg.Registry.Tune(ctx, func(t *cluster.Tuning) (err error) {
+		return o.cfg.Registry.Tune(ctx, func(t *cluster.Tuning) error {
 			for _, s := range values {
 				if err := t.Set(s.Key, s.Value); err != nil {
 					return err
 				}
 			}
-			t.NATSURL, err = cluster.SealURL(o.cfg.Sealer, t.NATSURL)
-			return err
+			return t.ConvertURLs(o.cfg.Sealer, cluster.SealURL)
 		})
 	})
 	if refusal, ok := errors.AsType[*fsm.Error](err); ok && errors.Is(err, fsm.ErrInUse) {

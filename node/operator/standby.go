@@ -68,6 +68,7 @@ func restoredStatus(v *fsm.View, c fsm.Cluster) (*admin.Restored, error) {
 	hold("BGP sessions", fsm.BGPPeers.Count(v) > 0)
 	hold("replication to other clusters", fsm.ReplicationTargets.Count(v) > 0)
 	hold("notifications", fsm.NotificationTargets.Count(v) > 0)
+	hold("deliveries of SNS by HTTP and e-mail", fsm.Subscriptions.Count(v) > 0)
 	hold("events to the external NATS", bundle.Tuning.NATSURL != "")
 	return out, nil
 }

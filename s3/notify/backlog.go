@@ -144,7 +144,7 @@ type batch struct {
 // read returns the next messages to send.
 func (b *backlog) read(ctx context.Context) (x batch, err error) {
 	if err := b.cfg.Control.View(func(v *fsm.View) error {
-		x.target, x.exists = fsm.NotificationTargets.Get(v, b.name)
+		x.target, x.exists = b.targetNamed(v, b.name)
 		return nil
 	}); err != nil {
 		return x, err

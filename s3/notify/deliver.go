@@ -92,7 +92,7 @@ func (d *delivery) run(ctx context.Context, lane []int) {
 func (d *delivery) send(ctx context.Context, m *message) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, d.cfg.Timing.Send, errLate)
 	defer cancel()
-	err := d.to.send(ctx, m.body)
+	err := d.to.send(ctx, m)
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

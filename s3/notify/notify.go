@@ -1,7 +1,8 @@
 // Package notify delivers S3's event notifications: messages about changes of objects, to the targets that the buckets' configurations name.
 // The leader of each index group reads the group's notices (fsm.Notice) and sends what buckets ask for. No request waits for it.
 //
-// It never decides whether a configuration is valid, and it sends only to targets that an operator has added.
+// It never decides whether a configuration is valid, and it sends only to targets that an operator has added, and to
+// the queues and topics of a bucket's owner.
 package notify
 
 import (
@@ -33,6 +34,7 @@ type Config struct {
 	Rules func(fsm.BucketConfig) ([]Rule, error)
 	// Open decrypts a secret of a target.
 	Open  func(sealed []byte, context string) ([]byte, error)
+	Send  SendFunc
 	Clock func() time.Time
 	Log   *slog.Logger
 

@@ -322,7 +322,10 @@ func (r *reader) add(v *fsm.View, to map[string]*errand, n *fsm.Noticed, event s
 	if !rule.Wants(event, n.Detail["object.key"]) {
 		return nil
 	}
-	target, ok := fsm.NotificationTargets.Get(v, rule.Target)
+	target, ok := r.targetNamed(v, rule.ARN)
+	if !ok {
+		target, ok = r.targetNamed(v, rule.Target)
+	}
 	if !ok || target.Account != "" && target.Account != n.Account {
 		if !r.warned[rule.Target] {
 			r.warned[rule.Target] = true

@@ -11,6 +11,7 @@ import (
 type Rule struct {
 	ID             string
 	Target         string // name of the notification target
+	ARN            string // of the queue or topic that takes the place of Target if it exists
 	MinIO          bool   // the target is named as in MinIO, so its messages have MinIO's additions
 	Events         []string
 	Prefix, Suffix string // of the keys, as configured

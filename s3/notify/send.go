@@ -20,7 +20,7 @@ import (
 // sender sends messages to one target. It may be used by several goroutines.
 type sender interface {
 	// send returns nil when the target has taken the message, and errRefused if it has answered otherwise.
-	send(ctx context.Context, body []byte) error
+	send(ctx context.Context, m *message) error
 	close()
 }
 
@@ -51,6 +51,9 @@ func newSenders(cfg Config) senders {
 
 // to returns the sender of a target.
 func (s *senders) to(t fsm.NotificationTarget) (sender, error) {
+	if isDestination(t.Name) {
+		return destination{&s.cfg, t.Name}, nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if have, ok := s.open[t.Name]; ok && have.rev == t.Rev {
@@ -115,8 +118,8 @@ func authorization(token string) string {
 // maxAnswer is how much of an answer is read, so that the connection can be used again.
 const maxAnswer = 64 << 10
 
-func (w *webhook) send(ctx context.Context, body []byte) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url, bytes.NewReader(body))
+func (w *webhook) send(ctx context.Context, m *message) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url, bytes.NewReader(m.body))
 	if err != nil {
 		return withoutURL(err)
 	}
@@ -157,12 +160,12 @@ type natsSender struct {
 
 const natsTimeout = 2 * time.Second
 
-func (n *natsSender) send(ctx context.Context, body []byte) error {
+func (n *natsSender) send(ctx context.Context, m *message) error {
 	conn, err := n.connect(ctx)
 	if err != nil {
 		return withoutURL(err)
 	}
-	if err := conn.Publish(n.subject, body); err != nil {
+	if err := conn.Publish(n.subject, m.body); err != nil {
 		return err
 	}
 	// The server answers this after it has received the message.

@@ -38,6 +38,8 @@ type Config struct {
 	Types   InstanceTypes
 	Metrics Metrics
 	Targets Targets
+	// Send is service.Messenger.Send.
+	Send func(ctx context.Context, c *principal.Caller, arn, subject, body string) error
 }
 
 // Service answers the operations: one method for each.

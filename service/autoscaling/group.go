@@ -59,7 +59,7 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 		return nil, err
 	}
 	for _, h := range in.LifecycleHookSpecificationList { // a request that is refused must not leave a role
-		if err := checkHook(&h); err != nil {
+		if err := s.testHook(ctx, &g, h); err != nil {
 			return nil, err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/service"
 )
 
 const (
@@ -35,39 +36,83 @@ func checkHook(h *types.LifecycleHookSpecification) error {
 	switch {
 	case aws.ToString(h.LifecycleTransition) != onLaunch && aws.ToString(h.LifecycleTransition) != onTerminate:
 		return invalid("Valid lifecycle transitions are: [%s, %s].", onLaunch, onTerminate)
-	case aws.ToString(h.NotificationTargetARN) != "" || aws.ToString(h.RoleARN) != "":
-		return invalid("The parameter NotificationTargetARN is not supported. Omit it, along with RoleARN. An event is published for each waiting instance.")
+	case aws.ToString(h.NotificationTargetARN) != "" && aws.ToString(h.RoleARN) == "":
+		return invalid("'RoleARN' parameter required when 'NotificationTargetARN' parameter is specified.")
 	case h.DefaultResult != nil && *h.DefaultResult != proceed && *h.DefaultResult != abandon:
 		return invalid("Valid default results are: [%s, %s].", proceed, abandon)
 	case h.HeartbeatTimeout != nil && (*h.HeartbeatTimeout < 30 || *h.HeartbeatTimeout > 7200):
 		return invalid("The heartbeat timeout must be between 30 and 7200 seconds.")
 	}
 	h.DefaultResult, h.HeartbeatTimeout = cmp.Or(h.DefaultResult, aws.String(abandon)), cmp.Or(h.HeartbeatTimeout, aws.Int32(heartbeat))
-	h.NotificationTargetARN, h.RoleARN = nil, nil
+	if aws.ToString(h.NotificationTargetARN) == "" {
+		h.NotificationTargetARN, h.RoleARN = nil, nil
+	}
 	return nil
+}
+
+// testHook checks a hook, and sends a test message to its target.
+func (s *Service) testHook(ctx context.Context, g *fsm.ScalingGroup, h types.LifecycleHookSpecification) error {
+	if err := checkHook(&h); err != nil || h.NotificationTargetARN == nil {
+		return err
+	}
+	id, err := s.newID()
+	if err != nil {
+		return err
+	}
+	m := s.from(g, fsm.ScalingMessage{
+		Destination: *h.NotificationTargetARN, Role: *h.RoleARN, Subject: "Auto Scaling: test notification", Fields: s.testFields(g, id),
+	})
+	own := principal.AccountOf(m.Role) == string(g.Account)
+	if own {
+		err = s.send(ctx, &m)
+	}
+	if !own || service.IsFinal(err) {
+		return invalid("Unable to publish test message to notification target %s using IAM role %s. "+
+			"Please check your target and role configuration and try to put lifecycle hook again.", m.Destination, m.Role)
+	}
+	return err
 }
 
 // PutLifecycleHook has instances wait when they are launched or terminated, until somebody lets them go on.
 func (s *Service) PutLifecycleHook(ctx context.Context, c *principal.Caller, in *sdk.PutLifecycleHookInput) (*sdk.PutLifecycleHookOutput, error) {
+	var g fsm.ScalingGroup
+	var h types.LifecycleHookSpecification
+	err := s.steps.Read(ctx, func(v *fsm.View) (err error) {
+		if g, err = s.groupOf(v, account(c), *in.AutoScalingGroupName); err == nil {
+			h, err = nextHook(v, &g, in)
+		}
+		return err
+	})
+	if err == nil && (in.NotificationTargetARN != nil || in.RoleARN != nil) {
+		err = s.testHook(ctx, &g, h)
+	}
+	if err != nil {
+		return nil, err
+	}
 	return &sdk.PutLifecycleHookOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.group(d, c, *in.AutoScalingGroupName)
 		if err != nil {
 			return err
 		}
-		h := types.LifecycleHookSpecification{
-			LifecycleHookName: in.LifecycleHookName, LifecycleTransition: in.LifecycleTransition, DefaultResult: in.DefaultResult, HeartbeatTimeout: in.HeartbeatTimeout,
-			NotificationMetadata: in.NotificationMetadata, NotificationTargetARN: in.NotificationTargetARN, RoleARN: in.RoleARN,
-		}
-		if have, ok := fsm.ScalingParts.Get(d.View(), fsm.ScalingPartKey(g.Account, g.Name, fsm.ScalingHook, *in.LifecycleHookName)); ok {
-			old, err := read[types.LifecycleHookSpecification](&have)
-			if err != nil {
-				return err
-			}
-			h.LifecycleTransition, h.DefaultResult, h.HeartbeatTimeout = cmp.Or(h.LifecycleTransition, old.LifecycleTransition), cmp.Or(h.DefaultResult, old.DefaultResult), cmp.Or(h.HeartbeatTimeout, old.HeartbeatTimeout)
-			h.NotificationMetadata = cmp.Or(h.NotificationMetadata, old.NotificationMetadata)
+		h, err := nextHook(d.View(), &g, in)
+		if err != nil {
+			return err
 		}
 		return s.putHook(d, &g, h)
 	})
+}
+
+// nextHook returns a hook as a request defines it. What the request omits stays as it is.
+func nextHook(v *fsm.View, g *fsm.ScalingGroup, in *sdk.PutLifecycleHookInput) (h types.LifecycleHookSpecification, err error) {
+	if have, ok := fsm.ScalingParts.Get(v, fsm.ScalingPartKey(g.Account, g.Name, fsm.ScalingHook, *in.LifecycleHookName)); ok {
+		h, err = read[types.LifecycleHookSpecification](&have)
+	}
+	return types.LifecycleHookSpecification{
+		LifecycleHookName: in.LifecycleHookName, LifecycleTransition: cmp.Or(in.LifecycleTransition, h.LifecycleTransition),
+		DefaultResult: cmp.Or(in.DefaultResult, h.DefaultResult), HeartbeatTimeout: cmp.Or(in.HeartbeatTimeout, h.HeartbeatTimeout),
+		NotificationMetadata:  cmp.Or(in.NotificationMetadata, h.NotificationMetadata),
+		NotificationTargetARN: cmp.Or(in.NotificationTargetARN, h.NotificationTargetARN), RoleARN: cmp.Or(in.RoleARN, h.RoleARN),
+	}, err
 }
 
 func (s *Service) putHook(d *fsm.Draft, g *fsm.ScalingGroup, h types.LifecycleHookSpecification) error {
@@ -130,12 +175,38 @@ func (l *look) hold(m *fsm.ScalingMember, transition string) (bool, error) {
 		if err != nil {
 			return false, err
 		}
+		if h.NotificationTargetARN != nil {
+			l.asked[token] = h
+		}
 		after := func(seconds int32) int64 { return l.now.Add(time.Duration(seconds) * time.Second).UnixMilli() }
 		m.Hooks = append(m.Hooks, fsm.HookWait{
 			Name: p.Name, Token: token, Deadline: after(*h.HeartbeatTimeout), Limit: after(min(longestHooks, 100**h.HeartbeatTimeout)), Abandon: *h.DefaultResult == abandon, Metadata: aws.ToString(h.NotificationMetadata),
 		})
 	}
 	return len(m.Hooks) > 0, nil
+}
+
+// ask sends the messages of the hooks that an instance has begun to wait for.
+func (l *look) ask(m *fsm.ScalingMember) {
+	origin, destination := m.Move()
+	for _, wait := range m.Hooks {
+		h, ok := l.asked[wait.Token]
+		if !ok {
+			continue
+		}
+		delete(l.asked, wait.Token)
+		fields := map[string]string{
+			"LifecycleHookName": wait.Name, "LifecycleActionToken": wait.Token, "LifecycleTransition": *h.LifecycleTransition,
+			"EC2InstanceId": string(m.Instance), "Origin": origin, "Destination": destination, "RequestId": wait.Token,
+		}
+		if wait.Metadata != "" {
+			fields["NotificationMetadata"] = wait.Metadata
+		}
+		l.post(l.d, &l.ScalingGroup, wait.Token, fsm.ScalingMessage{
+			Destination: *h.NotificationTargetARN, Role: *h.RoleARN, Fields: fields,
+			Subject: "Auto Scaling: lifecycle action for instance " + string(m.Instance) + " in progress",
+		})
+	}
 }
 
 // release lets an instance go on whose hooks are all over.

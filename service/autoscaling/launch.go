@@ -418,6 +418,7 @@ func (s *Service) giveUp(ctx context.Context, a fsm.ScalingActivity, status, mes
 		fsm.ScalingActivities.Save(d, now.Key(), now)
 		if status == fsm.ActivityFailed {
 			l.failed()
+			l.announce(&now)
 		}
 		l.save()
 		d.Once(&fsm.ClientToken{Account: a.Account, Op: launchOperation, Token: a.ID, Hash: []byte(status), Created: l.now.UnixMilli()})

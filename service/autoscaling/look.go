@@ -28,8 +28,10 @@ type look struct {
 	pool    *types.WarmPoolConfiguration // nil without a warm pool
 	members []fsm.ScalingMember
 	changed map[fsm.InstanceID]bool
-	serves  map[fsm.InstanceID]bool // instances that come into service or leave it
-	edited  bool                    // the group's record
+	serves  map[fsm.InstanceID]bool                     // instances that come into service or leave it
+	topics  map[string][]string                         // see topicsOf
+	asked   map[string]types.LifecycleHookSpecification // by token: the new waits for hooks with a target
+	edited  bool                                        // the group's record
 
 	// Only the controller sets the following.
 	want     int32                     // capacity that the group is to have now: more than Desired while it launches before it terminates
@@ -46,11 +48,15 @@ func (s *Service) see(d *fsm.Draft, owner fsm.AccountID, name string) (*look, er
 		return nil, invalid("AutoScalingGroup name not found - %s", name)
 	}
 	l := &look{Service: s, ScalingGroup: g, d: d, now: s.cfg.Clock(), changed: map[fsm.InstanceID]bool{}, serves: map[fsm.InstanceID]bool{}}
+	l.asked = map[string]types.LifecycleHookSpecification{}
 	for _, m := range fsm.ScalingMembers.ReadBy(d, fsm.ByScalingGroup, string(g.ID)) {
 		l.members = append(l.members, m)
 	}
 	var err error
 	if l.pool, err = poolOf(fsm.ScalingParts.Read(d, poolKey(&g))); err != nil {
+		return nil, err
+	}
+	if l.topics, err = topicsOf(d.View(), &g); err != nil {
 		return nil, err
 	}
 	l.def, err = decode(&g)
@@ -62,6 +68,7 @@ func (l *look) save() {
 	for _, m := range l.members {
 		if l.changed[m.Instance] {
 			fsm.ScalingMembers.Save(l.d, m.Instance, m)
+			l.ask(&m)
 		}
 	}
 	if l.edited {
@@ -89,6 +96,7 @@ func (l *look) finish(m *fsm.ScalingMember, status, message string) {
 	if ok && a.Ended == 0 {
 		a.Ended, a.Status, a.Message = l.now.UnixMilli(), status, message
 		fsm.ScalingActivities.Save(l.d, a.Key(), a)
+		l.announce(&a)
 	}
 	m.Activity = 0
 }

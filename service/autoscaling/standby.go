@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
@@ -83,61 +82,4 @@ func (s *Service) ExitStandby(ctx context.Context, c *principal.Caller, in *sdk.
 		return nil
 	})
 	return &sdk.ExitStandbyOutput{Activities: x.out(s)}, err
-}
-
-var notificationTypes = []string{
-	"autoscaling:EC2_INSTANCE_LAUNCH", "autoscaling:EC2_INSTANCE_LAUNCH_ERROR", "autoscaling:EC2_INSTANCE_TERMINATE", "autoscaling:EC2_INSTANCE_TERMINATE_ERROR", "autoscaling:TEST_NOTIFICATION",
-}
-
-// PutNotificationConfiguration records whom a group is to tell of what. Nothing is sent: events tell the same.
-func (s *Service) PutNotificationConfiguration(
-	ctx context.Context, c *principal.Caller, in *sdk.PutNotificationConfigurationInput,
-) (*sdk.PutNotificationConfigurationOutput, error) {
-	names, err := chosen(in.NotificationTypes, notificationTypes, "notification type")
-	if err != nil {
-		return nil, err
-	}
-	return &sdk.PutNotificationConfigurationOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		g, err := s.group(d, c, *in.AutoScalingGroupName)
-		if err == nil {
-			_, err = s.put(d, &g, fsm.ScalingNotice, *in.TopicARN, names)
-		}
-		return err
-	})
-}
-
-// DeleteNotificationConfiguration deletes what PutNotificationConfiguration has recorded.
-func (s *Service) DeleteNotificationConfiguration(
-	ctx context.Context, c *principal.Caller, in *sdk.DeleteNotificationConfigurationInput,
-) (*sdk.DeleteNotificationConfigurationOutput, error) {
-	return &sdk.DeleteNotificationConfigurationOutput{}, s.remove(ctx, c, *in.AutoScalingGroupName, fsm.ScalingNotice, *in.TopicARN, "Notification configuration not found: %s")
-}
-
-// DescribeNotificationConfigurations returns a row for each type of each recorded configuration.
-func (s *Service) DescribeNotificationConfigurations(
-	ctx context.Context, c *principal.Caller, in *sdk.DescribeNotificationConfigurationsInput,
-) (*sdk.DescribeNotificationConfigurationsOutput, error) {
-	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[types.NotificationConfiguration]{
-		Limits: pages, Key: func(x types.NotificationConfiguration) string {
-			return fsm.Key(*x.AutoScalingGroupName, *x.TopicARN, *x.NotificationType)
-		},
-		Rows: func(v *fsm.View) (rows []types.NotificationConfiguration, err error) {
-			for _, g := range fsm.ScalingGroups.Scan(v, fsm.ScalingGroupKey(account(c), "")) {
-				if !among(in.AutoScalingGroupNames, g.Name) {
-					continue
-				}
-				for _, p := range partsOf(v, &g, fsm.ScalingNotice) {
-					names, err := read[[]string](&p)
-					if err != nil {
-						return nil, err
-					}
-					for _, name := range names {
-						rows = append(rows, types.NotificationConfiguration{AutoScalingGroupName: &g.Name, TopicARN: aws.String(p.Name), NotificationType: &name})
-					}
-				}
-			}
-			return rows, nil
-		},
-	})
-	return &sdk.DescribeNotificationConfigurationsOutput{NextToken: next, NotificationConfigurations: operation.Each(rows, func(x types.NotificationConfiguration) types.NotificationConfiguration { return x })}, err
 }

@@ -21,7 +21,7 @@ var secret = map[string]bool{
 	"authenticationcode1": true, "authenticationcode2": true, "tokencode": true, "webidentitytoken": true,
 	"samlassertion": true, "assertionencryptionkey": true, "serversidecustomerkey": true, "ssecustomerkey": true,
 	"copysourcessecustomerkey": true, "encodedmessage": true, "clientsecret": true, "addprivatekey": true, "servicepassword": true, "servicecredentialsecret": true,
-	"secretstring": true, "rotationtoken": true,
+	"secretstring": true, "rotationtoken": true, "token": true,
 }
 
 const hidden = "HIDDEN_DUE_TO_SECURITY_REASONS"
@@ -135,11 +135,26 @@ func plainStruct(v reflect.Value, depth int) (any, bool) {
 		if secret[strings.ToLower(f.Name)] || f.Name == "Value" && secretAttribute(v) {
 			value, set = hidden, !v.Field(i).IsZero()
 		}
+		if text, ok := value.(string); ok && f.Name == "Endpoint" {
+			value = withoutPassword(text)
+		}
 		if set {
 			out[lowerCamel(f.Name)] = value
 		}
 	}
 	return out, len(out) > 0
+}
+
+// withoutPassword also hides the password of a URL that is not valid, or that has been cut.
+func withoutPassword(endpoint string) string {
+	scheme, rest, isURL := strings.Cut(endpoint, "://")
+	if at := strings.LastIndexByte(rest, '@'); at >= 0 {
+		return scheme + "://****" + rest[at:]
+	}
+	if isURL && len(endpoint) > maxText {
+		return hidden
+	}
+	return endpoint
 }
 
 // secretAttribute tells of an input that has a secret in Value: that of Systems Manager's PutParameter, and one that names a secret member

@@ -14,6 +14,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service"
 )
 
 // Actions does what alarms ask for.
@@ -22,12 +23,14 @@ type Actions interface {
 	Instance(ctx context.Context, account fsm.AccountID, id, what string) (done bool, err error)
 	// Tell sends a message to a notification target.
 	Tell(ctx context.Context, target fsm.NotificationTarget, body []byte) error
+	// Publish sends a message to a topic for the alarm with an ARN.
+	Publish(ctx context.Context, alarm, topic, subject string, body []byte) error
 }
 
 // patience is how long an action is tried.
 const patience = 15 * time.Minute
 
-// action is one that an ARN names: of an instance, a message to a notification target, or a scaling policy.
+// action is one that an ARN names: of an instance, a message to a topic or a notification target, or a scaling policy.
 type action struct{ instance, topic, policy string }
 
 // actionOf reads arn:aws:automate:REGION:ec2:stop, arn:aws:sns:REGION:ACCOUNT:TARGET and the ARNs of scaling policies.
@@ -45,7 +48,7 @@ func (s *Service) actionOf(owner fsm.AccountID, arn string) (action, error) {
 		return action{policy: arn}, nil
 	}
 	return action{}, bad("ValidationError", "The action %s is not supported: specify arn:aws:automate:%s:ec2:stop, "+
-		"terminate, reboot or recover, the ARN of a scaling policy, or that of a notification target, "+
+		"terminate, reboot or recover, the ARN of a scaling policy, or that of a topic or a notification target, "+
 		"arn:aws:sns:%s:%s:NAME.", arn, s.cfg.Region, s.cfg.Region, owner)
 }
 
@@ -69,8 +72,8 @@ func (s *Service) checkActions(v *fsm.View, c *principal.Caller, in *definition)
 			}
 			continue
 		}
-		if _, ok := targetOf(v, account(c), a.topic); !ok {
-			return bad("ValidationError", "The action %s does not refer to a notification target. An operator can add one with: hive notification-target add", arn)
+		if _, ok := targetOf(v, account(c), a.topic); !ok && !fsm.HasDestination(v, s.cfg.Region, account(c), arn) {
+			return bad("ValidationError", "The action %s does not refer to a topic or a notification target. Create the topic first.", arn)
 		}
 	}
 	return nil
@@ -138,19 +141,33 @@ func (s *Service) act(ctx context.Context, x fsm.Alarm, arn string) (done bool, 
 	if a.policy != "" {
 		return true, nil // Auto Scaling reads the state of alarms by itself, for as long as it lasts
 	}
+	return s.tell(ctx, x, &d, arn, a.topic)
+}
+
+// tell sends an alarm's message to the topic with an ARN, or else to the notification target with its name.
+func (s *Service) tell(ctx context.Context, x fsm.Alarm, d *definition, arn, name string) (done bool, err error) {
+	body, err := s.message(x, d)
+	if err != nil {
+		return true, err
+	}
 	var target fsm.NotificationTarget
-	var ok bool
-	if err := s.cfg.Control.View(func(v *fsm.View) error { target, ok = targetOf(v, x.Account, a.topic); return nil }); err != nil {
-		return false, err
-	}
-	if !ok {
-		return true, fmt.Errorf("notification target %s no longer exists", a.topic)
-	}
-	body, err := s.message(x, &d)
-	if err == nil {
+	var isTopic, isTarget bool
+	err = s.cfg.Control.View(func(v *fsm.View) error {
+		isTopic = fsm.HasDestination(v, s.cfg.Region, x.Account, arn)
+		target, isTarget = targetOf(v, x.Account, name)
+		return nil
+	})
+	switch {
+	case err != nil:
+	case isTopic:
+		subject := fmt.Sprintf(`%s: "%s" in %s`, x.State, x.Name, s.cfg.Region)
+		err = s.cfg.Actions.Publish(ctx, x.ARN(s.cfg.Region), arn, subject, body)
+	case isTarget:
 		err = s.cfg.Actions.Tell(ctx, target, body)
+	default:
+		return true, fmt.Errorf("the topic or notification target %s no longer exists", name)
 	}
-	return err == nil, err
+	return err == nil || service.IsFinal(err), err
 }
 
 // snsStatistics are the names of statistics in messages.

@@ -105,6 +105,11 @@ func (d *deeds) Tell(_ context.Context, target fsm.NotificationTarget, body []by
 	return nil
 }
 
+func (d *deeds) Publish(_ context.Context, _, topic, subject string, _ []byte) error {
+	d.done = append(d.done, topic+" "+subject)
+	return nil
+}
+
 type rig struct {
 	*ec2test.Rig
 	*Service
@@ -177,7 +182,7 @@ func TestAnAlarmTurnsWithItsMetricAndTellsItsTarget(t *testing.T) {
 	r := newRig(t)
 	ctx := t.Context()
 	topic := "arn:aws:sns:" + ec2test.Region + ":" + ec2test.AliceID + ":pager"
-	if _, err := r.alice.PutMetricAlarm(ctx, few("few", topic)); err == nil || !strings.Contains(err.Error(), "hive notification-target add") {
+	if _, err := r.alice.PutMetricAlarm(ctx, few("few", topic)); err == nil || !strings.Contains(err.Error(), "Create the topic first") {
 		t.Fatalf("a target that does not exist: %v", err)
 	}
 	r.write(func(d *fsm.Draft) { fsm.NotificationTargets.Save(d, "pager", fsm.NotificationTarget{Name: "pager"}) })

@@ -15,8 +15,15 @@ import (
 // Executor implements Actions.
 type Executor struct {
 	service.Env
-	EC2  service.Client
-	Send func(ctx context.Context, target fsm.NotificationTarget, body []byte) error
+	EC2       service.Client
+	Send      func(ctx context.Context, target fsm.NotificationTarget, body []byte) error
+	Messenger *service.Messenger
+}
+
+// Publish implements Actions.
+func (a Executor) Publish(ctx context.Context, alarm, topic, subject string, body []byte) error {
+	by := principal.Service{Name: principal.MetricService, SourceARN: alarm, SourceAccount: principal.AccountOf(alarm)}
+	return a.Messenger.Send(ctx, by.Caller(a.Region), topic, subject, string(body))
 }
 
 // Tell implements Actions.

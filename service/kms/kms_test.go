@@ -258,7 +258,7 @@ func TestKeysAndAliasesAreListedInPages(t *testing.T) {
 		}
 		aliases.Marker, more = out.NextMarker, out.Truncated
 	}
-	if got := strings.Join(names, " "); got != "alias/a alias/aws/ebs alias/aws/s3 alias/aws/secretsmanager alias/aws/sqs alias/aws/ssm alias/b alias/c" {
+	if got := strings.Join(names, " "); got != "alias/a alias/aws/ebs alias/aws/s3 alias/aws/secretsmanager alias/aws/sns alias/aws/sqs alias/aws/ssm alias/b alias/c" {
 		t.Errorf("listed %s", got)
 	}
 	if out := must[*sdk.ListKeysOutput](t)(r.bob.ListKeys(ctx, &sdk.ListKeysInput{})); len(out.Keys) != 0 {

@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,8 +15,8 @@ import (
 	"hive/awsd/auth/access"
 	"hive/awsd/auth/policy"
 	"hive/awsd/auth/principal"
-	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service"
 )
 
 // maxPolicy is AWS's limit in bytes, without white space.
@@ -42,54 +43,23 @@ func setPolicy(v *fsm.View, x *fsm.Queue, text string) error {
 	return err
 }
 
-// document is a policy whose statements keep their text.
-type document struct {
-	Version   string `json:",omitempty"`
-	ID        string `json:"Id,omitempty"`
-	Statement statements
-}
-
-type statements []json.RawMessage
-
-// UnmarshalJSON also accepts a single statement.
-func (s *statements) UnmarshalJSON(text []byte) error {
-	if text[0] != '[' {
-		*s = statements{bytes.Clone(text)}
-		return nil
-	}
-	return json.Unmarshal(text, (*[]json.RawMessage)(s))
-}
-
-func (s statements) index(label string) int {
-	return slices.IndexFunc(s, func(text json.RawMessage) bool {
-		var statement struct{ Sid string }
-		return json.Unmarshal(text, &statement) == nil && statement.Sid == label
-	})
-}
-
-// editPolicy changes the statements of a queue's policy.
+// editPolicy changes the text of a queue's policy.
 func (s *Service) editPolicy(
-	ctx context.Context, c *principal.Caller, url string, edit func(arn string, all statements) (statements, error),
+	ctx context.Context, c *principal.Caller, url, label string, edit func(arn, policy string) (string, error),
 ) error {
-	return s.update(ctx, c, url, func(v *fsm.View, x *fsm.Queue) (err error) {
-		doc := document{Version: "2012-10-17", ID: s.arn(x) + "/SQSDefaultPolicy"}
-		if x.Policy != "" {
-			doc = document{}
-			if err := json.Unmarshal([]byte(x.PolicyNow(v)), &doc); err != nil {
-				return err
-			}
-		}
-		if doc.Statement, err = edit(s.arn(x), doc.Statement); err != nil {
+	return s.update(ctx, c, url, func(v *fsm.View, x *fsm.Queue) error {
+		empty := `{"Version":"2012-10-17","Id":"` + s.arn(x) + `/SQSDefaultPolicy"}`
+		switch text, err := edit(s.arn(x), cmp.Or(x.PolicyNow(v), empty)); {
+		case errors.Is(err, service.ErrLabelExists):
+			return invalidValue(label, "Label", "Already exists.")
+		case errors.Is(err, service.ErrNoLabel):
+			return invalidValue(label, "Label", "can't find label on existing policy.")
+		case err != nil:
 			return err
+		default:
+			x.Changed = s.now()
+			return setPolicy(v, x, text)
 		}
-		if x.Changed = s.now(); len(doc.Statement) == 0 {
-			return setPolicy(v, x, "")
-		}
-		text, err := json.Marshal(doc)
-		if err != nil {
-			return err
-		}
-		return setPolicy(v, x, string(text))
 	})
 }
 
@@ -125,15 +95,6 @@ func checkPermission(in *sdk.AddPermissionInput) error {
 	return nil
 }
 
-// oneOrList returns the form that AWS gives a list in a policy.
-func oneOrList(values []string, prefix, suffix string) any {
-	values = operation.Each(values, func(value string) string { return prefix + value + suffix })
-	if len(values) == 1 {
-		return values[0]
-	}
-	return values
-}
-
 // AddPermission adds a statement to a queue's policy.
 func (s *Service) AddPermission(
 	ctx context.Context, c *principal.Caller, in *sdk.AddPermissionInput,
@@ -141,27 +102,17 @@ func (s *Service) AddPermission(
 	if err := checkPermission(in); err != nil {
 		return nil, err
 	}
-	return &sdk.AddPermissionOutput{}, s.editPolicy(ctx, c, *in.QueueUrl, func(arn string, all statements) (statements, error) {
-		if all.index(*in.Label) >= 0 {
-			return nil, invalidValue(*in.Label, "Label", "Already exists.")
-		}
-		statement, err := json.Marshal(map[string]any{
-			"Sid": *in.Label, "Effect": "Allow", "Action": oneOrList(in.Actions, "SQS:", ""), "Resource": arn,
-			"Principal": map[string]any{"AWS": oneOrList(in.AWSAccountIds, "arn:aws:iam::", ":root")},
-		})
-		return append(all, statement), err
-	})
+	add := func(arn, policy string) (string, error) {
+		p := service.Permission{Label: *in.Label, Resource: arn, Service: "SQS", Accounts: in.AWSAccountIds, Actions: in.Actions}
+		return p.AddTo(policy)
+	}
+	return &sdk.AddPermissionOutput{}, s.editPolicy(ctx, c, *in.QueueUrl, *in.Label, add)
 }
 
 // RemovePermission removes a statement from a queue's policy.
 func (s *Service) RemovePermission(
 	ctx context.Context, c *principal.Caller, in *sdk.RemovePermissionInput,
 ) (*sdk.RemovePermissionOutput, error) {
-	return &sdk.RemovePermissionOutput{}, s.editPolicy(ctx, c, *in.QueueUrl, func(_ string, all statements) (statements, error) {
-		i := all.index(*in.Label)
-		if i < 0 || *in.Label == "" {
-			return nil, invalidValue(*in.Label, "Label", "can't find label on existing policy.")
-		}
-		return slices.Delete(all, i, i+1), nil
-	})
+	remove := func(_, policy string) (string, error) { return service.RemovePermission(policy, *in.Label) }
+	return &sdk.RemovePermissionOutput{}, s.editPolicy(ctx, c, *in.QueueUrl, *in.Label, remove)
 }

@@ -138,29 +138,6 @@ func (s *Service) dropExpired(ctx context.Context, x *fsm.Queue, taken []message
 	return taken, s.cfg.Messages.Drop(ctx, x.ID, expired)
 }
 
-// decodeAll leaves a message that cannot be read in flight, with the rest of its message group, so that it does not hold
-// up the others. It returns an error only if no message can be read.
-func (d *decoder) decodeAll(ctx context.Context, taken []messages.Received) (all []incoming, failure error) {
-	blocked := map[string]bool{}
-	for i := range taken {
-		m := &taken[i]
-		if m.Message.Group != "" && blocked[m.Message.Group] {
-			continue
-		}
-		read, err := d.decode(ctx, m)
-		if err != nil {
-			blocked[m.Message.Group], failure = true, err
-			continue
-		}
-		all = append(all, incoming{m, read})
-	}
-	if failure == nil || len(all) == 0 {
-		return all, failure
-	}
-	d.cfg.Log.Warn("skipping messages that cannot be read", "queue", d.queue.ID, "err", failure)
-	return all, nil
-}
-
 func (s *Service) messageOut(x *fsm.Queue, m incoming, in *sdk.ReceiveMessageInput) types.Message {
 	attributes := slices.DeleteFunc(m.Attributes, func(a attribute) bool { return !selects(in.MessageAttributeNames, a.Name) })
 	out := types.Message{

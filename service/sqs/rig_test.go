@@ -81,7 +81,7 @@ func newRigAt(t *testing.T, router func(*indextest.Index) *index.Router) *rig {
 	env.ExpiryClock = func() time.Time { return env.Clock().Add(-time.Duration(r.doubted.Load()) * time.Millisecond) }
 	env.Keys = keystore.New(keystore.Config{Group: r.Group, Sealer: box, Clock: env.Clock, Rand: rand.Reader})
 	store := messages.New(messages.Config{
-		Router: router(r.index), Blobs: &r.blobs, Clock: env.Clock, Rand: rand.Reader, Log: env.Log,
+		Control: r.Group, Keys: env.Keys, Router: router(r.index), Blobs: &r.blobs, Clock: env.Clock, Rand: rand.Reader, Log: env.Log,
 		LowOnSpace: func([]fsm.NodeID) bool { return r.lowOnSpace.Load() },
 	})
 	var watching sync.WaitGroup

@@ -69,6 +69,9 @@ func (s *Service) SendMessageBatch(
 	var valid []*outgoing
 	var size int64
 	for i := range in.Entries {
+		if refusal := new(outgoing).readOrder(&x, &in.Entries[i]); refusal != nil && x.FIFO() {
+			return nil, refusal // as in AWS, the others do not overtake it
+		}
 		if all[i], refused[i] = readEntry(&x, &in.Entries[i]); refused[i] == nil {
 			valid, size = append(valid, all[i]), size+all[i].size()
 		} else {
@@ -258,7 +261,7 @@ func (s *Service) newMessage(x *fsm.Queue, master *fsm.CustomerKey, m *outgoing)
 	}
 	key, err := s.dataKey(x, master)
 	if err == nil {
-		stored.Content, err = key.encode(stored.ID, &m.content)
+		stored.Content, err = key.Encode(stored.ID, &m.content)
 	}
 	return stored, err
 }

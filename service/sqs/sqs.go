@@ -33,7 +33,6 @@ type Config struct {
 type Service struct {
 	cfg   Config
 	steps *operation.Steps
-	keys  dataKeys
 }
 
 // New returns a Service.

@@ -22,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/ssm"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
@@ -96,6 +97,10 @@ var services = sync.OnceValue(func() map[string]service {
 		"secretsmanager": {
 			title: "Secrets Manager", name: "secretsmanager",
 			sdk: sdkOf(secretsmanager.NewFromConfig),
+		},
+		"sns": {
+			title: "SNS", name: "sns",
+			sdk: sdkOf(sns.NewFromConfig),
 		},
 		"sqs": {
 			title: "SQS", name: "sqs",

@@ -107,6 +107,9 @@ func (m members) add(path string, v any) {
 		}
 	default:
 		text := fmt.Sprint(v)
+		if strings.HasPrefix(path, ".QueueUrl") { // it has the endpoint, and each client uses another node
+			_, text, _ = strings.Cut(text, ":9999")
+		}
 		if document, ok := policyDocument(text); ok {
 			m.add(path, document)
 		} else if text != "" && text != "0" && text != "false" {

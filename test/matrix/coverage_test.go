@@ -22,6 +22,8 @@ var expectedErrors = map[string]string{
 	"iam ListOrganizationsFeatures":                     "OrganizationNotFoundException",
 	// A scenario cannot encrypt the material. The tests of package kms import it.
 	"kms ImportKeyMaterial": "InvalidCiphertextException",
+	// A scenario has no endpoint that could get the token. The tests of package sns confirm.
+	"sns ConfirmSubscription": "InvalidParameter",
 	// Hive has no metadata tables.
 	"s3 GetBucketMetadataConfiguration":      "MetadataConfigurationNotFound",
 	"s3 GetBucketMetadataTableConfiguration": "MetadataConfigurationNotFound",

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
@@ -63,6 +64,7 @@ type queueing struct {
 	*client
 	name  string
 	fifo  bool
+	topic string // ARN of the FIFO topic through which the first message group goes
 	fates []fate // by number
 }
 
@@ -73,14 +75,39 @@ func newQueueing(r *run, fifo bool) *queueing {
 	return &queueing{client: newClient(r, 1004), name: "ordeal"}
 }
 
-func (q *queueing) anyNode() *sqs.Client {
-	return sqs.NewFromConfig(clientConfig(q.cluster, q.cluster.Nodes[q.rand.IntN(len(q.cluster.Nodes))]))
+func (q *queueing) anyConfig() aws.Config {
+	return clientConfig(q.cluster, q.cluster.Nodes[q.rand.IntN(len(q.cluster.Nodes))])
+}
+
+func (q *queueing) anyNode() *sqs.Client { return sqs.NewFromConfig(q.anyConfig()) }
+
+// subscribe creates a topic that delivers to the queue.
+func (q *queueing) subscribe(ctx context.Context) error {
+	client := sns.NewFromConfig(q.anyConfig())
+	topic, err := client.CreateTopic(ctx, &sns.CreateTopicInput{Name: &q.name, Attributes: map[string]string{"FifoTopic": "true"}})
+	if err != nil {
+		return err
+	}
+	q.topic = *topic.TopicArn
+	_, err = q.anyNode().SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: &q.name, Attributes: map[string]string{
+		"Policy": `{"Statement":{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:*","Resource":"*"}}`,
+	}})
+	if err == nil {
+		_, err = client.Subscribe(ctx, &sns.SubscribeInput{
+			TopicArn: &q.topic, Protocol: aws.String("sqs"), Endpoint: aws.String(strings.Replace(q.topic, ":sns:", ":sqs:", 1)),
+			Attributes: map[string]string{"RawMessageDelivery": "true"},
+		})
+	}
+	return err
 }
 
 func (q *queueing) work(ctx context.Context) error {
 	attributes := map[string]string{"VisibilityTimeout": "2", "FifoQueue": strconv.FormatBool(q.fifo)}
 	err := rig.Await(ctx, "a queue", func(ctx context.Context) error {
 		_, err := q.anyNode().CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &q.name, Attributes: attributes})
+		if err == nil && q.fifo {
+			err = q.subscribe(ctx)
+		}
 		return err
 	})
 	for err == nil {
@@ -100,14 +127,20 @@ func (q *queueing) work(ctx context.Context) error {
 	return err
 }
 
-func (q *queueing) send(ctx context.Context) error {
+func (q *queueing) send(ctx context.Context) (err error) {
 	number := len(q.fates)
 	in := &sqs.SendMessageInput{QueueUrl: &q.name, MessageBody: aws.String(messageBody(number))}
 	if q.fifo {
 		in.MessageGroupId, in.MessageDeduplicationId = aws.String(strconv.Itoa(number%messageGroups)), aws.String(strconv.Itoa(number))
 	}
 	q.fates = append(q.fates, perhapsSent)
-	_, err := q.anyNode().SendMessage(ctx, in)
+	if q.fifo && number%messageGroups == 0 {
+		_, err = sns.NewFromConfig(q.anyConfig()).Publish(ctx, &sns.PublishInput{
+			TopicArn: &q.topic, Message: in.MessageBody, MessageGroupId: in.MessageGroupId, MessageDeduplicationId: in.MessageDeduplicationId,
+		})
+	} else {
+		_, err = q.anyNode().SendMessage(ctx, in)
+	}
 	if err == nil {
 		q.fates[number] = sent
 	}

@@ -55,7 +55,8 @@ func NewAuthorizer(group Group, sealer Sealer, clock func() time.Time) *Authoriz
 //
 //   - The policy or a grant of a KMS key must allow a request too, also that of the root user.
 //
-//   - The policy of a secret or a queue can allow a request from its own account, and can deny one like a bucket's.
+//   - The policy of a secret, a queue or a topic can allow a request from its own account, and can deny one like a
+//     bucket's. Only that policy can admit a service.
 //
 // The policy of the VPC endpoint by which an instance's request has come must allow everything too.
 //
@@ -88,6 +89,8 @@ func (a *Authorizer) Authorize(ctx context.Context, service *protocol.Service, c
 	if slices.ContainsFunc(ask.need, hasAttachedPolicy) {
 		if err := a.readAttached(ask); err != nil {
 			return err
+		} else if c.Delivery != nil {
+			return a.admitDelivery(ask)
 		}
 	}
 	if c.Anonymous && (ask.buckets == nil || len(ask.need) == 0) {
@@ -125,7 +128,7 @@ type question struct {
 	need     []protocol.Access
 	buckets  map[fsm.BucketName]bucketPolicy // the buckets in need that have a policy; nil if none has
 	keys     map[string]*policy.Document     // the policies of KMS keys in need, by ARN; nil if there is none
-	attached map[string]*policy.Document     // likewise for secrets and queues
+	attached map[string]*policy.Document     // likewise for secrets, queues and topics
 }
 
 // has tells whether an action with the prefix is needed. A resource's policy counts whichever service is called.

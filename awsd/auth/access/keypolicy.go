@@ -1,7 +1,6 @@
 package access
 
 import (
-	"maps"
 	"strings"
 
 	"hive/awsd/auth/policy"
@@ -85,11 +84,5 @@ func (a *Authorizer) DeliveryKeyEffect(c *principal.Caller, n protocol.Access) (
 	if err := a.readKeys(ask); err != nil || ask.keys == nil {
 		return policy.ImplicitDeny, err
 	}
-	keys := c.Delivery.Keys()
-	maps.Copy(keys, n.Context)
-	all := policy.Policies{Resource: []*policy.Document{ask.keys[n.Resource]}, ResourceAccount: c.Account}
-	return policy.Decide(&all, &policy.Request{
-		Action: n.Action, Resource: n.Resource, Caller: &principal.Caller{Secure: true, Region: c.Region},
-		Service: c.Delivery.Name, Now: a.clock(), Context: keys,
-	}).Effect, nil
+	return a.deliveryDecision(c, n, ask.keys[n.Resource]).Effect, nil
 }

@@ -1,9 +1,11 @@
 package access
 
 import (
+	"maps"
 	"strings"
 
 	"hive/awsd/auth/policy"
+	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
 )
@@ -13,6 +15,10 @@ import (
 var attachedPolicies = map[string]func(v *fsm.View, owner fsm.AccountID, arn string) string{
 	"secretsmanager": func(v *fsm.View, owner fsm.AccountID, arn string) string {
 		x, _ := fsm.SecretByARN(v, owner, arn)
+		return x.PolicyNow(v)
+	},
+	"sns": func(v *fsm.View, owner fsm.AccountID, arn string) string {
+		x, _ := fsm.Topics.Get(v, fsm.TopicKey(owner, arn[strings.LastIndexByte(arn, ':')+1:]))
 		return x.PolicyNow(v)
 	},
 	"sqs": func(v *fsm.View, owner fsm.AccountID, arn string) string {
@@ -28,7 +34,7 @@ func serviceOf(action string) string {
 
 func hasAttachedPolicy(n protocol.Access) bool { return attachedPolicies[serviceOf(n.Action)] != nil }
 
-// ReadResourcePolicy parses and checks the policy of a secret or a queue. It returns the users and roles that the policy names.
+// ReadResourcePolicy parses and checks one of these policies. It returns the users and roles that the policy names.
 // Errors: *policy.MalformedError.
 func ReadResourcePolicy(v *fsm.View, text string) (*policy.Document, []fsm.Trusted, error) {
 	doc, err := policy.Parse([]byte(text), policy.Attached)
@@ -44,7 +50,7 @@ func ReadResourcePolicy(v *fsm.View, text string) (*policy.Document, []fsm.Trust
 	return doc, trusted, nil
 }
 
-// readAttached reads the policies of the secrets and queues in a question. Such a policy can allow a request instead of the
+// readAttached reads the policies of the resources in a question. Such a policy can allow a request instead of the
 // caller's own policies, and can deny it.
 func (a *Authorizer) readAttached(ask *question) error {
 	return a.group.View(func(v *fsm.View) error {
@@ -67,4 +73,29 @@ func (a *Authorizer) readAttached(ask *question) error {
 		}
 		return nil
 	})
+}
+
+// deliveryDecision evaluates the policy of an account's resource for the service principal in c.Delivery. doc may be nil.
+func (a *Authorizer) deliveryDecision(c *principal.Caller, n protocol.Access, doc *policy.Document) policy.Decision {
+	if doc == nil {
+		return policy.Decision{Effect: policy.ImplicitDeny, Cause: policy.ResourcePolicy}
+	}
+	keys := c.Delivery.Keys()
+	maps.Copy(keys, n.Context)
+	return policy.Decide(&policy.Policies{Resource: []*policy.Document{doc}, ResourceAccount: c.Account}, &policy.Request{
+		Action: n.Action, Resource: n.Resource, Caller: &principal.Caller{Secure: true, Region: c.Region},
+		Service: c.Delivery.Name, Now: a.clock(), Context: keys,
+	})
+}
+
+// admitDelivery refuses a service's message unless the policy of the queue or topic allows it.
+func (a *Authorizer) admitDelivery(ask *question) error {
+	for _, n := range ask.need {
+		if d := a.deliveryDecision(ask.caller, n, ask.attached[n.Resource]); d.Effect != policy.Allow {
+			named := *ask.caller
+			named.ARN = named.Delivery.Name
+			return a.denied(&refused{caller: &named, service: ask.service, need: n, all: ask.need, decision: d})
+		}
+	}
+	return nil
 }

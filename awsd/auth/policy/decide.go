@@ -106,7 +106,7 @@ func (d Decision) refused(cause Cause) Decision {
 }
 
 // ownsPolicy tells whether the caller is the root user of the resource's account and the action reads, replaces or deletes the
-// policy of a bucket, a secret or a queue. That is always allowed, even if the policy denies it. Source: PutBucketPolicy in S3's API reference.
+// policy of a bucket, a secret, a queue or a topic. That is always allowed, even if the policy denies it. Source: PutBucketPolicy in S3's API reference.
 func (e *evaluation) ownsPolicy() bool {
 	if !e.Caller.Root || e.stranger || e.foreign || e.Caller.Session != nil {
 		return false
@@ -114,7 +114,8 @@ func (e *evaluation) ownsPolicy() bool {
 	switch e.action {
 	case "s3:getbucketpolicy", "s3:putbucketpolicy", "s3:deletebucketpolicy",
 		"secretsmanager:getresourcepolicy", "secretsmanager:putresourcepolicy", "secretsmanager:deleteresourcepolicy",
-		"sqs:getqueueattributes", "sqs:setqueueattributes", "sqs:removepermission":
+		"sqs:getqueueattributes", "sqs:setqueueattributes", "sqs:removepermission",
+		"sns:gettopicattributes", "sns:settopicattributes", "sns:removepermission":
 		return true
 	}
 	return false

@@ -165,6 +165,8 @@ route53:ChangeResourceRecordSetsRecordTypes route53:VPCs
 acm:CertificateAuthority acm:CertificateKeyPairOrigin acm:CertificateTransparencyLogging acm:DomainNames acm:Export
 acm:KeyAlgorithm acm:ValidationMethod
 
+aws:SourceOwner sns:Endpoint sns:Protocol
+
 rbin:Attribute/ResourceType rbin:Request/ResourceType
 
 cloudwatch:namespace cloudwatch:AlarmActions
@@ -181,7 +183,7 @@ elasticloadbalancing:SecurityPolicy elasticloadbalancing:Subnet`)
 // feature. When Hive gets a feature, its keys move to contextKeys.
 var absentKeys = strings.Fields(`
 aws:ChatbotSourceArn aws:AssumedRoot aws:PrincipalOrgID aws:PrincipalOrgMasterAccountId aws:PrincipalOrgPaths
-aws:ResourceOrgID aws:ResourceOrgPaths aws:SourceOrgID aws:SourceOrgPaths aws:VpceOrgID aws:VpceOrgPaths aws:SourceOwner
+aws:ResourceOrgID aws:ResourceOrgPaths aws:SourceOrgID aws:SourceOrgPaths aws:VpceOrgID aws:VpceOrgPaths
 
 iam:FIDO-certification iam:FIDO-FIPS-140-2-certification iam:FIDO-FIPS-140-3-certification iam:RegisterSecurityKey
 iam:RoleTemplateARN

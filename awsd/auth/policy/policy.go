@@ -22,7 +22,7 @@ const (
 	Managed              // like Identity, but only version 2012-10-17
 	Endpoint             // policy of a VPC endpoint
 	Key                  // policy of a KMS key
-	Attached             // policy of a secret or a queue
+	Attached             // policy of a secret, a queue or a topic
 )
 
 // Document is a parsed policy. It is immutable.

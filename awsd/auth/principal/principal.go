@@ -36,7 +36,7 @@ type Caller struct {
 	// Replica is set if the request makes or changes a copy of an object, for the replication of another bucket. It then needs other
 	// permissions, such as s3:ReplicateObject.
 	Replica *Replica
-	// Delivery is set if a service writes a log or a report into a bucket. The caller is then the bucket's owner.
+	// Delivery is set if a service delivers a log, a report or a message. The caller is then the destination's owner.
 	Delivery *Service
 }
 

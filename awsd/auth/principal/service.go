@@ -11,8 +11,24 @@ type Service struct {
 
 // Keys returns the condition keys that name the resource, in lower case.
 func (s Service) Keys() map[string][]string {
-	return map[string][]string{"aws:sourcearn": {s.SourceARN}, "aws:sourceaccount": {s.SourceAccount}}
+	return map[string][]string{
+		"aws:sourcearn": {s.SourceARN}, "aws:sourceaccount": {s.SourceAccount}, "aws:sourceowner": {s.SourceAccount},
+	}
 }
+
+// Caller returns the caller as which the service delivers something to another resource of the account.
+func (s Service) Caller(region string) *Caller {
+	c := RootOf(s.SourceAccount, region)
+	c.Delivery, c.Secure = &s, true
+	return c
+}
+
+// Principals of the services that send messages to queues and topics.
+const (
+	BucketService = "s3.amazonaws.com"
+	MetricService = "cloudwatch.amazonaws.com"
+	TopicService  = "sns.amazonaws.com"
+)
 
 // KeyUse is a request that a service makes to KMS with its caller's permissions.
 type KeyUse struct {

@@ -123,6 +123,9 @@ func typeOf(arn string) string {
 		}
 		return "bucket"
 	}
+	if strings.HasPrefix(arn, "arn:aws:sns:") {
+		return "topic"
+	}
 	if strings.HasPrefix(arn, "arn:aws:sqs:") {
 		return "queue"
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"hive/awsd/protocol"
@@ -168,6 +169,11 @@ var rules = map[string]rule{
 	"secretsmanager UpdateSecret":                     ruleOf(updateSecret),
 	"secretsmanager UpdateSecretVersionStage":         ruleOf(updateSecretStage),
 	"secretsmanager ValidateResourcePolicy":           ruleOf(validateSecretPolicy),
+	"sns CreateTopic":                                 ruleOf(createTopic),
+	"sns GetSubscriptionAttributes":                   onSubscription[sns.GetSubscriptionAttributesInput](),
+	"sns SetSubscriptionAttributes":                   onSubscription[sns.SetSubscriptionAttributesInput](),
+	"sns Subscribe":                                   ruleOf(subscribe),
+	"sns Unsubscribe":                                 onSubscription[sns.UnsubscribeInput](),
 	"sqs AddPermission":                               onQueue[sqs.AddPermissionInput](),
 	"sqs CancelMessageMoveTask":                       ruleOf(cancelMove),
 	"sqs ChangeMessageVisibility":                     onQueue[sqs.ChangeMessageVisibilityInput](),

@@ -66,6 +66,11 @@ func createScalingGroup(r *request, in *autoscaling.CreateAutoScalingGroupInput)
 		key("autoscaling:targetgrouparns", slices.Concat(in.TargetGroupARNs, sources)...), placeKeys(in.VPCZoneIdentifier))
 	r.needScaledLaunch(launches, scalingSites{in.VPCZoneIdentifier, in.AvailabilityZones}, in.PlacementGroup)
 	r.needScalingRole(in.ServiceLinkedRoleARN)
+	for _, h := range in.LifecycleHookSpecificationList {
+		if role := aws.ToString(h.RoleARN); role != "" {
+			r.needPassRole(role, principal.ScalingService)
+		}
+	}
 	if r.linkedRole(principal.ScalingService).name == "" {
 		r.needLinkedRole(principal.ScalingService)
 	}

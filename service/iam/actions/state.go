@@ -47,6 +47,7 @@ var finders = map[string]finder{
 	"retention-rule":   {name: findRetentionRule, arn: retentionRuleByARN},
 	"acm-certificate":  {arn: findACMCertificate},
 	"secret":           {arn: secretByARN},
+	"topic":            {arn: topicByARN},
 	"queue":            {arn: queueByARN},
 	"recycled":         {name: findRecycled},
 	"template":         {name: findTemplate},

@@ -26,7 +26,7 @@ type Request struct {
 // Received is a message in flight.
 type Received struct {
 	Message fsm.QueuedMessage
-	Content fsm.MessageContent // see Store.Data
+	Content fsm.MessageContent // see Decode
 	Blob    *fsm.BlobRef
 	Purged  bool
 }
@@ -130,8 +130,8 @@ func (s *Store) repeat(ctx context.Context, cmd *fsm.ReceiveMessages) ([]Receive
 	return again, err
 }
 
-// Data returns the data of a message's content, wherever it is stored.
-func (s *Store) Data(ctx context.Context, m *Received) ([]byte, error) {
+// data returns the data of a message's content, wherever it is stored.
+func (s *Store) data(ctx context.Context, m *Received) ([]byte, error) {
 	if m.Blob == nil {
 		return m.Content.Data, nil
 	}

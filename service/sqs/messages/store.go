@@ -15,15 +15,18 @@ import (
 	"hive/index"
 	"hive/internal/supervise"
 	"hive/service"
+	"hive/service/kms/keystore"
 )
 
 // Config has the dependencies of a Store.
 type Config struct {
-	Router *index.Router
-	Blobs  service.Blobs
-	Clock  func() time.Time
-	Rand   io.Reader
-	Log    *slog.Logger
+	Control fsm.Source
+	Keys    *keystore.Store
+	Router  *index.Router
+	Blobs   service.Blobs
+	Clock   func() time.Time
+	Rand    io.Reader
+	Log     *slog.Logger
 	// LowOnSpace reports whether one of the nodes has a nearly full disk. No nodes stand for all members.
 	LowOnSpace func([]fsm.NodeID) bool
 }
@@ -32,10 +35,11 @@ type Config struct {
 type Store struct {
 	cfg     Config
 	waiting *waiters
+	keys    dataKeys
 }
 
 // New returns a Store. Its Watcher must run for Await to return.
-func New(cfg Config) *Store { return &Store{cfg, newWaiters()} }
+func New(cfg Config) *Store { return &Store{cfg: cfg, waiting: newWaiters()} }
 
 const (
 	// maxInline is the largest content that goes through Raft. It keeps a batch of ten within one frame of the journal.

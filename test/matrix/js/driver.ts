@@ -23,6 +23,7 @@ import { Route53 } from '@aws-sdk/client-route-53';
 import { S3 } from '@aws-sdk/client-s3';
 import { S3Control } from '@aws-sdk/client-s3-control';
 import { SecretsManager } from '@aws-sdk/client-secrets-manager';
+import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { SSM } from '@aws-sdk/client-ssm';
 import { STS } from '@aws-sdk/client-sts';
@@ -60,6 +61,7 @@ const services: Record<string, new (config: Config) => Client> = {
 	s3: S3,
 	s3control: S3Control,
 	secretsmanager: SecretsManager,
+	sns: SNS,
 	sqs: SQS,
 	ssm: SSM,
 	sts: STS,

@@ -1,5 +1,5 @@
-// Submits every form of KMS, Parameter Store, Secrets Manager, SQS, Route 53, alarms, snapshot schedules and the Recycle
-// Bin.
+// Submits every form of KMS, Parameter Store, Secrets Manager, SQS, SNS, Route 53, alarms, snapshot schedules and the
+// Recycle Bin.
 import { strict as assert } from 'node:assert';
 import { api, env, fill, flow, open, press, step, type Visit, write } from './lab';
 import { act, confirmDelete, gone, jump, retag, review, reviewWithList, search, shows, until } from './resources';
@@ -123,6 +123,20 @@ async function queues(v: Visit) {
 	await confirmDelete(v, 'Purge queue', 'jobs.fifo');
 	await confirmDelete(v, 'Delete queue', 'jobs.fifo');
 	await api(v, 'sqs/DeleteQueue', { QueueUrl: 'dead.fifo' });
+}
+
+async function topics(v: Visit) {
+	await open(v, '/topics');
+	await act(v, 'Create topic', { wrong: { Name: 'my news', 'Display name': '<b>News</b>' }, right: { Name: 'news' } });
+	const arn = (await api(v, 'sns/ListTopics', {})).Topics?.[0]?.TopicArn ?? '';
+	await act(v, 'Create subscription', {
+		wrong: { Protocol: 'SQS', Endpoint: 'jobs' },
+		right: { Endpoint: arn.replace(':sns:', ':sqs:') },
+	});
+	await shows(v, 'Confirmed');
+	await act(v, 'Publish message', { right: { 'Message body': 'order 7' } });
+	await reviewWithList(v, 'topic', 'news');
+	await confirmDelete(v, 'Delete topic', 'news');
 }
 
 async function route53(v: Visit) {
@@ -323,7 +337,7 @@ async function globalSearch(v: Visit) {
 }
 
 await flow(async (v) => {
-	for (const part of [kms, parameters, secrets, queues, route53, alarms, schedules, recycleBin, globalSearch]) {
+	for (const part of [kms, parameters, secrets, queues, topics, route53, alarms, schedules, recycleBin, globalSearch]) {
 		await step(v, part.name, () => part(v));
 	}
 });

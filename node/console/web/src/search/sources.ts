@@ -18,6 +18,7 @@ import { bins, retentionRules } from '../services/recyclebin';
 import { domain, hostedZones, listRecords, recordID, recordValues } from '../services/route53';
 import { secrets } from '../services/secrets';
 import { targetGroups } from '../services/targetgroups';
+import { topics } from '../services/topics';
 import { search } from '../text';
 import type { Tag } from '../ui/tags';
 import type { Entry } from './match';
@@ -227,6 +228,7 @@ export const accountSources: Source[] = [
 	ofKind(parameters),
 	ofKind(secrets),
 	ofKind(queues),
+	ofKind(topics),
 	ofKind(alarms),
 	ofKind(lifecyclePolicies),
 	ofKind(retentionRules),

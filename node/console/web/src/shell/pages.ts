@@ -12,6 +12,7 @@ import {
 	KeyRound,
 	LockKeyhole,
 	type LucideIcon,
+	Megaphone,
 	Network,
 	Scaling,
 	Server,
@@ -79,7 +80,10 @@ export const pageGroups: { name?: string; pages: PageEntry[] }[] = [
 	},
 	{
 		name: shell.applications,
-		pages: [page('queues', shell.queues, Inbox, () => import('../services/queues'))],
+		pages: [
+			page('queues', shell.queues, Inbox, () => import('../services/queues')),
+			page('topics', shell.topics, Megaphone, () => import('../services/topics')),
+		],
 	},
 	{
 		name: shell.security,

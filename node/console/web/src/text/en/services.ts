@@ -313,6 +313,45 @@ export const sqs = {
 	failure: 'Failure reason',
 };
 
+export const sns = {
+	title: shell.topics,
+	noun: 'Topic',
+	none: 'No topics',
+	about: 'An SNS topic delivers each message to its queues, URLs and e-mail addresses.',
+	create: 'Create topic',
+	remove: 'Delete topic',
+	removeWarning: 'The topic, its subscriptions and its undelivered messages are deleted.',
+	type: sqs.type,
+	standard: sqs.standard,
+	fifo: sqs.fifo,
+	fifoHint: 'Keeps the order within each message group, and delivers to queues only.',
+	displayName: 'Display name',
+	displayNameHint: 'The name of the sender in e-mail.',
+	encryption: sqs.encryption,
+	managed: 'AWS managed key',
+	publish: 'Publish message',
+	subject: 'Subject',
+	body: sqs.body,
+	group: sqs.group,
+	subscriptions: 'Subscriptions',
+	subscribe: 'Create subscription',
+	unsubscribe: 'Delete subscription',
+	unsubscribeWarning: 'The endpoint gets no more messages, including those that wait for a retry.',
+	protocol: 'Protocol',
+	protocols: { email: 'E-mail', 'email-json': 'E-mail as JSON', https: 'HTTPS', http: 'HTTP', sqs: 'SQS' },
+	endpoint: 'Endpoint',
+	endpointHint: (protocol: string) =>
+		protocol === 'sqs'
+			? 'The ARN of a queue whose policy allows sns.amazonaws.com.'
+			: 'It gets a link to confirm the subscription.',
+	raw: 'Raw message delivery',
+	rawHint: 'Sends the message without its JSON envelope.',
+	filter: 'Filter policy',
+	status: 'Status',
+	confirmed: 'Confirmed',
+	pending: 'Pending confirmation',
+};
+
 export const cloudwatch = {
 	title: shell.alarms,
 	noun: 'Alarm',

@@ -1,0 +1,41 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"unicode"
+
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"hive/awsd/auth/principal"
+	"hive/awsd/protocol"
+)
+
+// Messenger sends the notifications of services to accounts' queues and topics.
+type Messenger struct{ SQS, SNS Client }
+
+// maxSubject is the longest subject that SNS takes, in characters.
+const maxSubject = 99
+
+// Send sends a message to the queue or topic with an ARN. Only a topic gets the subject.
+func (m *Messenger) Send(ctx context.Context, c *principal.Caller, arn, subject, body string) (err error) {
+	if to, _ := principal.ParseARN(arn); to.Service == "sqs" && to.Region == c.Region {
+		url := "/" + to.Account + "/" + to.Resource
+		_, err = m.SQS.Call(ctx, c, "SendMessage", &sqs.SendMessageInput{QueueUrl: &url, MessageBody: &body})
+		return err
+	}
+	short := []rune(strings.Join(strings.FieldsFunc(subject, unicode.IsControl), " "))
+	subject = string(short[:min(len(short), maxSubject)])
+	_, err = m.SNS.Call(ctx, c, "Publish", &sns.PublishInput{TopicArn: &arn, Subject: &subject, Message: &body})
+	return err
+}
+
+// IsFinal reports whether an error of a queue or a topic would also be that of a retry.
+func IsFinal(err error) bool {
+	refusal, ok := errors.AsType[*protocol.Error](err)
+	return ok && refusal.Status < http.StatusInternalServerError &&
+		refusal.Status != http.StatusTooManyRequests && refusal.Code != "OverLimit"
+}
