@@ -257,7 +257,7 @@ var accountTables = []interface{ dropOf(*Writer, AccountID) }{
 	&HostedZones, &RecordSets, &ZoneChanges, &KeyRings, &EBSSettingsOf, &EC2SettingsOf, &resourceTags,
 	&AccessPoints, &AccountBlocks,
 	&ReplicationTargets,
-	&DelegationSets, &DNSHealthChecks, &AccountCAs, &CertificateOrders, &ScalingMessages,
+	&DelegationSets, &DNSHealthChecks, &AccountCAs, &CertificateOrders, &ScalingMessages, &LogPolicies,
 }
 
 // Valid reports whether the id is 12 digits.

@@ -71,7 +71,7 @@ var decided = func() map[string]decidedTable {
 		&AccessPoints, &AccountBlocks, &InventoryRuns, &Placings, &ScrapeTokens, &AlarmEvents, &ScalingMembers,
 		&ScalingActivities, &ScalingParts, &TargetHealths, &BackupPlans, &PushedKeys, &clusters, &KeyRotations,
 		&Tokens, &HostLeases, &VariablesOf, &TPMs, &imageNames,
-		&BalancerPlacements, &LostHosts, &IndexGroups, &IndexRepairs, &SecretValues, &ScalingMessages,
+		&BalancerPlacements, &LostHosts, &IndexGroups, &IndexRepairs, &SecretValues, &ScalingMessages, &LogPolicies,
 	} {
 		out[t.name()] = t
 	}

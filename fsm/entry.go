@@ -52,6 +52,8 @@ func NewBlobs(entry []byte) (out []BlobRef, err error) {
 				add(&b.Ref)
 			}
 		}
+	case *PutLogBatch:
+		add(&c.Blob.Ref)
 	case *RecordChunks:
 		for i := range c.Chunks {
 			add(&c.Chunks[i].Ref)

@@ -53,6 +53,7 @@ var kinds = kindTable(slices.Concat(
 	notifyKinds,
 	spanKinds,
 	messageKinds,
+	logKinds,
 ))
 
 // kindOf maps the Go type of each command to its number.

@@ -13,19 +13,24 @@ var (
 	}
 	goldenHandle  = MessageHandle{Seq: 1, ID: MessageID{2}}
 	goldenKeyed   = BlobRef{ID: BlobID{1}, Partition: 2, K: 3, M: 4, Size: 5}
+	goldenNewBlob = NewBlob{goldenKeyed, []Owed{{Shard: 1, Node: "n-a", Keepers: []NodeID{"n-b"}}}}
 	goldenContent = MessageContent{Key: []byte{1}, Data: []byte{2}}
 )
 
 var messageGolden = []Command{
 	&SendMessages{Queue: "queue-1", Now: 3, LimitMiB: 4, Moved: true, Messages: []NewMessage{{
 		Message: goldenMessage, Content: goldenContent, Once: "s1",
-		Blob: &NewBlob{goldenKeyed, []Owed{{Shard: 1, Node: "n-a", Keepers: []NodeID{"n-b"}}}},
+		Blob: &goldenNewBlob,
 	}}},
 	&ReceiveMessages{Queue: "queue-1", Most: 2, Now: 3, Until: 4, Receipt: 5, Once: "r1"},
 	&HideMessages{Queue: "queue-1", Changes: []VisibilityChange{{goldenHandle, 3, 4}}},
 	&DeleteMessages{Queue: "queue-1", Messages: []MessageHandle{goldenHandle}, Now: 3, Dropped: true},
 	&PurgeMessages{Queue: "queue-1"},
 	&ExpireMessages{Queue: "queue-1", Now: 2, SentBefore: 3, All: true},
+	&CreateLogStream{Group: "log-group-1", Name: "s", Now: 3, Limit: 4},
+	&DeleteLogStream{Group: "log-group-1", Name: "s"},
+	&PutLogBatch{Group: "log-group-1", Stream: "s", First: 3, Last: 4, Now: 5, Blob: goldenNewBlob, LimitMiB: 7},
+	&ExpireLogs{Group: "log-group-1", Now: 2, Before: 3, All: true},
 }
 
 func TestGoldenBytesOfTheRecordsOfServicesStay(t *testing.T) {
@@ -53,6 +58,14 @@ func TestGoldenBytesOfTheRecordsOfServicesStay(t *testing.T) {
 		ScalingMessages.Name: ScalingMessage{
 			Account: "1", Source: "from", Destination: "to", Role: "arn", Subject: "s", Fields: attributes, Time: 7,
 		},
+		LogGroups.Name: LogGroup{
+			ID: "log-group-1", Account: "1", Name: "n", Tags: tags, Created: 5, Retention: 6, KMSKey: "k", Class: "c", Protected: true,
+			Filters: []MetricFilter{{"f", "p", 3, "ns", "m", "1", "0", "u", attributes}},
+		},
+		LogPolicies.Name:     LogPolicy{Account: "1", Group: "log-group-1", Name: "n", Document: "{}", Trusted: trusted, Changed: 6, Revision: 7},
+		logUsages.Name:       LogUsage{1, 2, 3},
+		logStreams.Name:      LogStream{"s", 2, 3, 4, 5, 6},
+		logBatches.Name:      LogBatch{"s", 2, 3, 4, 5, 6},
 		backlogs.Name:        Backlog{1, 2, 3, 4, 5, 6, 7, 8},
 		messageSchedule.Name: scheduled{1},
 		messageOnces.Name:    MessageOnce{1, []uint64{2}, MessageID{3}, 4},

@@ -50,6 +50,7 @@ var defaultQuotas = append([]Quota{
 	{Name: QuotaInstanceProfiles, Limit: 1_000}, {Name: QuotaPolicies, Limit: 1_500},
 	{Name: QuotaSnapshotGiB, Limit: NoLimit}, {Name: QuotaS3Bytes, Limit: NoLimit}, {Name: QuotaALBs, Limit: 50},
 	{Name: QuotaSecretKiB, Limit: 256 << 10}, {Name: QuotaQueueMiB, Limit: 10 << 10},
+	{Name: QuotaLogMiB, Limit: 100 << 10},
 }, declaredQuotas()...)
 
 // declaredQuotas returns the quotas whose default is part of a kind of resource.
@@ -166,7 +167,7 @@ func (c *SetQuota) Check(v *View) error {
 		return Refuse(ErrNotFound, "account", string(c.Account))
 	}
 	_, known := defaultQuota(c.Name)
-	if IsStorageQuota(c.Name) || c.Name == QuotaALBs || c.Name == QuotaSecretKiB || c.Name == QuotaQueueMiB {
+	if IsStorageQuota(c.Name) || slices.Contains([]string{QuotaALBs, QuotaSecretKiB, QuotaQueueMiB, QuotaLogMiB}, c.Name) {
 		known = LevelReached(v, 3) // older members refuse it
 	}
 	for _, t := range resources {

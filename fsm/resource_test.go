@@ -63,6 +63,8 @@ func oneOfEach(w *Writer, account AccountID) {
 	Topics.Put(w, topic.Key(), topic)
 	Subscriptions.Put(w, subscription.Key(), subscription)
 	ScalingMessages.Put(w, Key(string(account), "1"), ScalingMessage{Account: account})
+	LogGroups.Put(w, LogGroupKey(account, "g"), LogGroup{ID: "log-group-1", Account: account, Name: "g"})
+	LogPolicies.Put(w, Key(string(account), "", "p"), LogPolicy{Account: account, Name: "p"})
 	Secrets.Put(w, secret.Key(), secret)
 	SecretValues.Put(w, secret.ValueKey("1"), SecretValue{Account: account, KiB: 1})
 	AccountCAs.Put(w, account, AccountCA{Account: account})

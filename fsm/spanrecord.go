@@ -13,7 +13,7 @@ import (
 var spannedTables = []string{
 	Objects.Name, Versions.Name, nullVersions.Name, Uploads.Name, RenameIntents.Name, RenameReceipts.Name,
 	keyedBlobs.Name, backlogs.Name, messages.Name, messageContents.Name, messageGroups.Name, messageSchedule.Name,
-	messageOnces.Name,
+	messageOnces.Name, logUsages.Name, logStreams.Name, logStreamOrder.Name, deletedLogStreams.Name, logBatches.Name,
 }
 
 // movedTables have the records that go with a key when it moves to another group.

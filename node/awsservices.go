@@ -19,6 +19,7 @@ import (
 	"hive/awsd/api/iamapi"
 	"hive/awsd/api/instanceconnectapi"
 	"hive/awsd/api/kmsapi"
+	"hive/awsd/api/logsapi"
 	"hive/awsd/api/rbinapi"
 	"hive/awsd/api/route53api"
 	"hive/awsd/api/s3api"
@@ -36,6 +37,7 @@ import (
 	"hive/ec2"
 	"hive/ec2/vmimport"
 	"hive/fsm"
+	"hive/index"
 	"hive/internal/reconcile"
 	"hive/node/acme"
 	"hive/node/cluster"
@@ -55,6 +57,7 @@ import (
 	"hive/service/iam"
 	"hive/service/instanceconnect"
 	"hive/service/kms"
+	"hive/service/logs"
 	"hive/service/rbin"
 	"hive/service/route53"
 	"hive/service/secretsmanager"
@@ -107,6 +110,8 @@ type platform struct {
 	blocks   ebsdirect.Blocks
 	points   *points.Store
 	messages *messages.Store
+	router   *index.Router
+	blobs    service.Blobs
 	notify   *notifications
 	putLog   telemetry.PutFunc
 
@@ -151,6 +156,10 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Endpoint: p.apiURL, Dial: endpoint.NewGuestNetwork(env.Control, p.tuning).Dial, Mail: p.mail,
 	})
 	p.notify.messenger.SNS = p.who.client(snsapi.API(), snsapi.Bind(topics))
+	logging := logs.New(logs.Config{
+		Env: env, Router: p.router, Blobs: p.blobs, MayUseKey: p.who.mayUseKey("logs"), PutMetrics: p.points.Put,
+	})
+	p.notify.logs.Client = p.who.client(logsapi.API(), logsapi.Bind(logging))
 	zones, bin := route53.New(env), rbin.New(env)
 	zones.PublishedBy, zones.Network = p.zoneServer, endpoint.NewProbeNetwork(env.Control, p.tuning)
 	zones.ClusterName = func(v *fsm.View) string { return p.tuning(v).EndpointName }
@@ -174,6 +183,7 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Register(kmsapi.API(), kmsapi.Bind(keys), keys.Controller()).WithTags("kms", keys),
 		Register(cloudwatchapi.API(), cloudwatchapi.Bind(watch), watch.Controller(), watch.BucketController(p.bucketSizes)).
 			WithTags("cloudwatch", watch),
+		Register(logsapi.API(), logsapi.Bind(logging), logging.Controllers()...).WithTags("logs", logging),
 		Register(autoscalingapi.API(), autoscalingapi.Bind(scaling), scaling.Controller(), scaling.Sender()).
 			WithTags("autoscaling", scaling),
 		Register(dlmapi.API(), dlmapi.Bind(lifecycle), lifecycle.Controller()).WithTags("dlm", lifecycle),
@@ -221,10 +231,11 @@ func (p platform) bucketSizes(ctx context.Context, report func(string, string, i
 // awsServices builds the services of a running node.
 func (n *Node) awsServices(
 	objects *s3.Service, jobs *batch.Service, compute *ec2.Service, volumes *ebs.Manager, queued *messages.Store,
+	blobs service.Blobs,
 ) []Service {
 	return platform{
 		zoneServer: n.zoneServer, tuning: n.tuning.At, acme: n.acme,
-		apiURL: func() string { return n.publicURL(cluster.APIPort) }, mail: n.mailServer,
+		apiURL: func() string { return n.publicURL(cluster.APIPort) }, mail: n.mailServer, router: n.router, blobs: blobs,
 		env: service.Env{
 			Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Leads: n.control.IsLeader,
 			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"hive/awsd/auth/access"
@@ -24,15 +25,12 @@ func (n *Node) flowLogs(network *dataplane.Dataplane) *flowlog.Writer {
 // deliverTime limits one delivery, so that a destination that hangs does not keep the others waiting for long.
 const deliverTime = 20 * time.Second
 
-// deliverFlows writes a batch to its bucket, unless the bucket's policy denies that, or sends it as events.
+// deliverFlows writes a batch to its bucket, unless the bucket's policy denies that, or to its log group.
 func (n *Node) deliverFlows(ctx context.Context, b flowlog.Batch) error {
 	ctx, cancel := context.WithTimeout(ctx, deliverTime)
 	defer cancel()
 	if b.Log.Bucket == "" {
-		if err := n.maySendFlows(ctx, b.Log); err != nil {
-			return err
-		}
-		return n.sendFlows(ctx, b)
+		return n.logFlows(ctx, b)
 	}
 	ask := n.flowDelivery(b.Log.Account, b.Log.Bucket, b.Key(n.cfg.Region))
 	ask.UnlessDenied = true
@@ -63,20 +61,33 @@ func (n *Node) admitsFlowLogs(v *fsm.View, account fsm.AccountID, bucket, key st
 	return may && err == nil
 }
 
-// maySendFlows refuses the delivery to a log group unless the flow log's role can be assumed and may write there.
-func (n *Node) maySendFlows(ctx context.Context, x fsm.FlowLog) error {
+// logFlows publishes a batch as events and writes it to its log group, if the flow log's role may write there. Flow logs of
+// 0.2.0 have no usable role, and only publish.
+func (n *Node) logFlows(ctx context.Context, b flowlog.Batch) error {
+	x := b.Log
 	if !x.AsRole {
-		return nil
+		return n.sendFlows(ctx, b)
 	}
-	place := n.cfg.Region + ":" + string(x.Account)
 	c, err := n.who.tokens.AsService(ctx, principal.Service{
 		Name: "vpc-flow-logs.amazonaws.com", SourceAccount: string(x.Account),
-		SourceARN: "arn:aws:ec2:" + place + ":vpc-flow-log/" + string(x.ID),
+		SourceARN: "arn:aws:ec2:" + n.cfg.Region + ":" + string(x.Account) + ":vpc-flow-log/" + string(x.ID),
 	}, x.Role, string(x.ID))
 	if err != nil {
 		return err
 	}
-	return n.who.mayAct(ctx, c, "logs:PutLogEvents", "arn:aws:logs:"+place+":log-group:"+x.Group+":log-stream:*")
+	if err := n.who.mayAct(ctx, c, "logs:PutLogEvents", fsm.LogGroupARN(n.cfg.Region, x.Account, x.Group)+":log-stream:*"); err != nil {
+		return err
+	}
+	if err := n.sendFlows(ctx, b); err != nil { // first, because only a repetition of events is recognized
+		return err
+	}
+	for nic, lines := range b.Lines() {
+		stream := string(nic) + "-" + strings.ToLower(x.Traffic)
+		if err := n.notify.logs.Write(ctx, c, x.Group, stream, b.Time.UnixMilli(), lines); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // flowsPerEvent keeps an event well below the largest message of NATS, 1 MiB.

@@ -11,6 +11,7 @@ import (
 	"hive/s3"
 	"hive/s3/notify"
 	"hive/service"
+	"hive/service/logs"
 	"hive/service/sns"
 )
 
@@ -18,6 +19,7 @@ import (
 type notifications struct {
 	now       atomic.Pointer[notify.Notifier] // while it runs
 	messenger service.Messenger               // set before the services start
+	logs      logs.Writer                     // likewise
 }
 
 // fromBucket returns the function with which S3 sends a bucket's message to a queue or topic.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
+	"github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -115,7 +116,7 @@ func queueClient(n *testcluster.Node, user aws.CredentialsProvider) *sqs.Client 
 	return sqs.NewFromConfig(aws.Config{Region: testcluster.Region, BaseEndpoint: at, Credentials: user})
 }
 
-func TestMessagesSurviveARotationAndARestore(t *testing.T) {
+func TestMessagesAndLogsSurviveARotationAndARestore(t *testing.T) {
 	t.Parallel()
 	c, ctx := testcluster.Start(t, 1), t.Context()
 	user := credentialsOf(t, c)
@@ -124,6 +125,7 @@ func TestMessagesSurviveARotationAndARestore(t *testing.T) {
 	for _, body := range bodies {
 		must(client.SendMessage(ctx, &sqs.SendMessageInput{QueueUrl: url, MessageBody: &body}))
 	}
+	createLog(t, logClient(c.Nodes[0], user), nil)
 	key, dir := newKey(t, c), t.TempDir()
 	rotate(t, c.Nodes[0], fsm.KeyStorage)
 	made := takeBackup(t, c, admin.BackupRequest{To: &admin.BackupPlace{Directory: dir}, Data: true})
@@ -134,6 +136,10 @@ func TestMessagesSurviveARotationAndARestore(t *testing.T) {
 	out := must(queueClient(restored.Nodes[0], user).ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: url, MaxNumberOfMessages: 10}))
 	if len(out.Messages) != 2 || *out.Messages[0].Body != bodies[0] || *out.Messages[1].Body != bodies[1] {
 		t.Errorf("%d messages", len(out.Messages))
+	}
+	read := must(logClient(restored.Nodes[0], user).FilterLogEvents(ctx, &cloudwatchlogs.FilterLogEventsInput{LogGroupName: aws.String("app")}))
+	if len(read.Events) != 1 || *read.Events[0].Message != "hunter2" {
+		t.Errorf("%d log events", len(read.Events))
 	}
 }
 

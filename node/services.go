@@ -110,7 +110,7 @@ func (n *Node) runServices(ctx context.Context, workers func(*serviceSet) []work
 	logs := n.accessLogs()
 	jobs := n.batchJobs(s3service)
 	queued := n.openMessages(store)
-	registered := n.awsServices(s3service, jobs, compute, volumes, queued)
+	registered := n.awsServices(s3service, jobs, compute, volumes, queued, serviceBlobs{store})
 	front := n.frontDoor(endpoints(registered), logs)
 	if err := n.openInstances(volumes, compute, front); err != nil {
 		return errors.Join(err, closeAll(listeners), store.Close())

@@ -52,6 +52,7 @@ var taggable = map[string][2]string{
 	"s3:accesspoint":                     {"TagResource", "UntagResource"},
 	"s3:bucket":                          {"PutBucketTagging", "PutBucketTagging"},
 	"s3:job":                             {"PutJobTagging", "PutJobTagging"},
+	"logs:log-group":                     {"TagResource", "UntagResource"},
 	"sns":                                {"TagResource", "UntagResource"},
 	"sqs":                                {"TagQueue", "UntagQueue"},
 	"secretsmanager:secret":              {"TagResource", "UntagResource"},
@@ -65,7 +66,7 @@ func TestNoKindIsMissingFromTheTaggingAPI(t *testing.T) {
 	}
 	for kind := range taggable {
 		service, _, _ := strings.Cut(kind, ":")
-		covered[service], covered[strings.ToLower(kind)] = true, true
+		covered[service], covered[strings.ToLower(strings.ReplaceAll(kind, "log-group", "loggroup"))] = true, true
 	}
 	for _, r := range fsm.Resources() { // those of EC2 share one table of tags
 		if r.Service != "ec2" && !covered[r.Service+":"+strings.ReplaceAll(r.Type, "-", "")] {

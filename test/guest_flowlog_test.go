@@ -5,6 +5,7 @@ package test
 import (
 	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -22,8 +24,8 @@ import (
 	"hive/test/rig"
 )
 
-// TestAFlowLogArrivesInItsBucket has a guest send packets and reads of them in an object that the node has delivered.
-func TestAFlowLogArrivesInItsBucket(t *testing.T) {
+// TestAFlowLogArrivesInItsBucketAndItsLogGroup has a guest send packets and reads of them in an object that the node has delivered.
+func TestAFlowLogArrivesInItsBucketAndItsLogGroup(t *testing.T) {
 	t.Parallel()
 	const bucket, far = "flows", "192.0.2.1" // for documentation: nobody answers
 	w := newNetwork(t, 1)
@@ -51,6 +53,13 @@ func TestAFlowLogArrivesInItsBucket(t *testing.T) {
 	if len(logs.Unsuccessful) > 0 {
 		t.Fatalf("%+v", logs.Unsuccessful)
 	}
+	cli := func(args ...string) string { return awsCLI(t, l.Nodes[0], l.k, append(args, "--output", "text")...) }
+	role := cli("iam", "create-role", "--role-name", "flows", "--query", "Role.Arn", "--assume-role-policy-document",
+		`{"Statement":{"Effect":"Allow","Principal":{"Service":"vpc-flow-logs.amazonaws.com"},"Action":"sts:AssumeRole"}}`)
+	cli("iam", "put-role-policy", "--role-name", "flows", "--policy-name", "write", "--policy-document",
+		`{"Statement":{"Effect":"Allow","Action":["logs:CreateLog*","logs:PutLogEvents"],"Resource":"arn:aws:logs:*:*:log-group:flows:*"}}`)
+	cli("ec2", "create-flow-logs", "--resource-type", "VPC", "--resource-ids", l.vpc, "--traffic-type", "ALL",
+		"--max-aggregation-interval", "60", "--log-group-name", "flows", "--deliver-logs-permission-arn", role)
 	l.booted(t, *i.InstanceId)
 	l.on(t, *i.InstanceId, "ping -c 2 -W 1 "+far+" || true")
 
@@ -77,6 +86,17 @@ func TestAFlowLogArrivesInItsBucket(t *testing.T) {
 			}
 		}
 		return fmt.Errorf("none of %d objects has it, the last one is\n%s", len(list.Contents), last)
+	}))
+	groups := cloudwatchlogs.New(cloudwatchlogs.Options{Region: rig.Region, BaseEndpoint: objects.Options().BaseEndpoint, Credentials: objects.Options().Credentials})
+	must(t, rig.Await(ctx, "that record in the log group", func(ctx context.Context) error {
+		found, err := groups.FilterLogEvents(ctx, &cloudwatchlogs.FilterLogEventsInput{
+			LogGroupName: aws.String("flows"), LogStreamNames: []string{*i.NetworkInterfaces[0].NetworkInterfaceId + "-all"},
+			FilterPattern: aws.String("[version, account, interface, from, to = " + far + ", ..., action = ACCEPT, status]"),
+		})
+		if err == nil && len(found.Events) == 0 {
+			return errors.New("no event matches")
+		}
+		return err
 	}))
 	out, err := l.via(1).DescribeFlowLogs(soon(t), &ec2.DescribeFlowLogsInput{FlowLogIds: logs.FlowLogIds})
 	must(t, err)

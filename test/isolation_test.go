@@ -43,6 +43,7 @@ var foreignCodes = map[string]*regexp.Regexp{
 	"route53":        regexp.MustCompile(`^(NoSuch(HostedZone|Change|HealthCheck|DelegationSet)|InvalidVPCId)$`),
 	"acm":            regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
 	"secretsmanager": regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
+	"logs":           regexp.MustCompile(`^(AccessDeniedException|ResourceNotFoundException)$`),
 	"sns":            regexp.MustCompile(`^(AuthorizationError|NotFound|ResourceNotFound)$`),
 	"sqs":            regexp.MustCompile(`^(AccessDenied|AWS.SimpleQueueService.NonExistentQueue|ResourceNotFoundException)$`),
 	"kms":            regexp.MustCompile(`^(NotFoundException|AccessDeniedException)$`),

@@ -30,6 +30,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
+	"github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs"
 	"github.com/aws/aws-sdk-go-v2/service/dlm"
 	"github.com/aws/aws-sdk-go-v2/service/ebs"
 	"github.com/aws/aws-sdk-go-v2/service/ec2instanceconnect"
@@ -78,6 +79,7 @@ func sdkClients(n *rig.Node, k key) map[string]any {
 		"cloudwatch":           cloudwatch.New(cloudwatch.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"dlm":                  dlm.New(dlm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"secretsmanager":       secretsmanager.New(secretsmanager.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
+		"logs":                 cloudwatchlogs.New(cloudwatchlogs.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"sns":                  sns.New(sns.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"sqs":                  sqs.New(sqs.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"acm":                  acm.New(acm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
@@ -194,7 +196,7 @@ type step struct{ service, op, input, keep string }
 // tenantOf creates one resource of every kind in an account.
 func tenantOf(ctx context.Context, nodes []*rig.Node, k key, account, name string, shared map[string]string) (*tenantWorld, error) {
 	w := &tenantWorld{who: "root of " + name, clients: sdkClients(nodes[0], k), shared: shared, has: map[string]string{"Account": account, "Password": "Correct-Horse-9-" + name}}
-	for _, kind := range []string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "Parameter", "LastParameter", "Secret", "QueueName", "DeadName", "TopicName", "KeyAlias", "Alarm", "ScalingGroup", "Balancer", "Targets"} {
+	for _, kind := range []string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "Parameter", "LastParameter", "Secret", "QueueName", "DeadName", "TopicName", "LogGroup", "KeyAlias", "Alarm", "ScalingGroup", "Balancer", "Targets"} {
 		w.has[kind] = "isolated-" + strings.ToLower(kind) + "-" + name
 	}
 	w.has["Source"] = w.has["Bucket"]
@@ -481,6 +483,9 @@ var networkSteps = []step{
 	{"sqs", "CreateQueue", `{"QueueName":"$QueueName","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"$DeadArn\",\"maxReceiveCount\":9}"}}`, "Queue=QueueUrl"},
 	{"sqs", "SendMessage", `{"QueueUrl":"$Queue","MessageBody":"$QueueName"}`, ""},
 	{"sqs", "ReceiveMessage", `{"QueueUrl":"$Queue","VisibilityTimeout":3600}`, "Receipt=Messages.0.ReceiptHandle"},
+	{"logs", "CreateLogGroup", `{"LogGroupName":"$LogGroup"}`, ""},
+	{"logs", "CreateLogStream", `{"LogGroupName":"$LogGroup","LogStreamName":"s"}`, ""},
+	{"logs", "DescribeLogGroups", `{}`, "LogArn=LogGroups.0.LogGroupArn"},
 	{"sns", "CreateTopic", `{"Name":"$TopicName"}`, "Topic=TopicArn"},
 	{"sns", "Subscribe", `{"TopicArn":"$Topic","Protocol":"sqs","Endpoint":"$DeadArn"}`, "Subscription=SubscriptionArn"},
 	{"acm", "ImportCertificate", `{"Certificate":"$pemblob","PrivateKey":"$pemkeyblob"}`, "AcmArn=CertificateArn"},

@@ -475,6 +475,7 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	r.example("secrets-manager.md")
 	r.example("sqs.md")
 	r.example("sns.md")
+	r.example("logs.md")
 	r.inspect()
 
 	r.run("hive key list")

@@ -20,6 +20,7 @@ func All() []Info {
 		{"iam", "iam", "awsQuery"},
 		{"instanceconnect", "ec2-instance-connect", "awsJson1_1"},
 		{"kms", "kms", "awsJson1_1"},
+		{"logs", "logs", "awsJson1_1"},
 		{"rbin", "rbin", "restJson1"},
 		{"route53", "route53", "restXmlPaths"},
 		{"s3", "s3", "restXml"},

@@ -13,7 +13,7 @@ var (
 		{"ContinuationToken", "NextContinuationToken"}, {"ContinuationToken", "ContinuationToken"},
 	}
 	pageMarker  = [2]string{"Marker", "Marker"}
-	pageSizes   = []string{"MaxResults", "MaxItems", "MaxKeys", "MaxBuckets", "MaxDirectoryBuckets", "ResourcesPerPage", "TagsPerPage"}
+	pageSizes   = []string{"MaxResults", "MaxItems", "MaxKeys", "MaxBuckets", "MaxDirectoryBuckets", "ResourcesPerPage", "TagsPerPage", "Limit"}
 	clientToken = []string{"ClientToken", "ClientRequestToken"}
 )
 

@@ -185,6 +185,8 @@ func flowDestination(x *fsm.FlowLog, in *sdk.CreateFlowLogsInput) error {
 		switch {
 		case group == "":
 			return base.Bad(codeParameter, "LogDestination can't be empty if LogGroupName is not provided.")
+		case !logGroupName.MatchString(group):
+			return base.Bad(codeParameter, "The log group name is not valid.")
 		case x.Role == "":
 			return base.Bad(codeParameter, "DeliverLogsPermissionArn can't be empty if LogDestinationType is cloud-watch-logs.")
 		case in.DestinationOptions != nil:
@@ -196,6 +198,8 @@ func flowDestination(x *fsm.FlowLog, in *sdk.CreateFlowLogsInput) error {
 	}
 	return nil
 }
+
+var logGroupName = regexp.MustCompile(`^[.\-_/#A-Za-z0-9]{1,512}$`)
 
 // CreateFlowLogs has the traffic of VPCs, subnets or interfaces recorded.
 func (s *Service) CreateFlowLogs(ctx context.Context, c *principal.Caller, in *sdk.CreateFlowLogsInput) (*sdk.CreateFlowLogsOutput, error) {

@@ -156,13 +156,18 @@ func (x *interval) add(l fsm.FlowLog, nics map[fsm.InterfaceID]fsm.Interface, co
 func (x *interval) close(cfg Config, l fsm.FlowLog, to time.Time) {
 	b := Batch{Log: l, Time: to, name: nameOf(cfg.Node, l.ID, to)}
 	fields, newest := b.Fields(), strconv.Itoa(version(l))
+	type row struct {
+		nic  fsm.InterfaceID
+		line []string
+	}
+	var rows []row
 	add := func(r record) {
 		r.version, r.nic, r.from, r.to, r.region = newest, x.nics[r.flow.Interface], x.from, to, cfg.Region
 		var line []string
 		for _, f := range fields {
 			line = append(line, cmp.Or(r.value(f), none))
 		}
-		b.Records = append(b.Records, line)
+		rows = append(rows, row{r.flow.Interface, line})
 	}
 	busy := map[fsm.InterfaceID]bool{}
 	for f, n := range x.flows {
@@ -174,7 +179,10 @@ func (x *interval) close(cfg Config, l fsm.FlowLog, to time.Time) {
 			add(record{flow: dataplane.Flow{Interface: id}, empty: true})
 		}
 	}
-	slices.SortFunc(b.Records, slices.Compare[[]string])
+	slices.SortFunc(rows, func(a, b row) int { return slices.Compare(a.line, b.line) })
+	for _, r := range rows {
+		b.Records, b.nics = append(b.Records, r.line), append(b.nics, r.nic)
+	}
 	if len(b.Records) > 0 {
 		x.unsent = append(x.unsent, b)
 	}

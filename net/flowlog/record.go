@@ -113,6 +113,16 @@ type Batch struct {
 	Time    time.Time  // the end of the interval
 	Records [][]string // the values of Fields
 	name    string
+	nics    []fsm.InterfaceID // of each record
+}
+
+// Lines returns the records as text, by their interfaces.
+func (b Batch) Lines() map[fsm.InterfaceID][]string {
+	lines := map[fsm.InterfaceID][]string{}
+	for i, r := range b.Records {
+		lines[b.nics[i]] = append(lines[b.nics[i]], strings.Join(r, " "))
+	}
+	return lines
 }
 
 // Key returns the name of the batch's object in S3, as AWS has it.

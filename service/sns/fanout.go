@@ -54,7 +54,7 @@ func (s *Service) fanOut(ctx context.Context, id fsm.QueueID) (more bool, err er
 // the subscription's own queue, so that no subscriber delays another.
 func (s *Service) handOver(ctx context.Context, to *subscriber, all []pending) error {
 	wanted := slices.DeleteFunc(slices.Clone(all), func(m pending) bool { return !to.wants(m) })
-	if s.counts.add(to.topic, "NumberOfNotificationsFilteredOut", len(all)-len(wanted)); len(wanted) == 0 {
+	if s.count(to.topic, "NumberOfNotificationsFilteredOut", len(all)-len(wanted)); len(wanted) == 0 {
 		return nil
 	}
 	direct, err := s.mayOvertake(ctx, to)
@@ -73,7 +73,7 @@ func (s *Service) handOver(ctx context.Context, to *subscriber, all []pending) e
 	err = s.postpone(ctx, &to.Subscription, operation.Each(wanted, func(m pending) *notification { return m.notification }))
 	if errors.Is(err, fsm.ErrLimit) || errors.Is(err, service.ErrNoSpace) {
 		s.cfg.Log.Warn("notifications dropped: too many wait for a subscriber", "subscription", to.ID, "messages", len(wanted))
-		s.counts.add(to.topic, "NumberOfNotificationsFailed", len(wanted))
+		s.count(to.topic, "NumberOfNotificationsFailed", len(wanted))
 		return nil
 	}
 	return err
@@ -113,21 +113,21 @@ func (s *Service) settle(
 				failed = append(failed, m)
 			}
 		case !m.Confirmation:
-			s.counts.add(to.topic, "NumberOfNotificationsDelivered", 1)
+			s.count(to.topic, "NumberOfNotificationsDelivered", 1)
 		}
 	}
 	if dead := deadLetterQueue(to.Attributes["RedrivePolicy"]); dead != "" && len(failed) > 0 {
 		for i, err := range s.toQueue(ctx, to, dead, failed) {
 			switch {
 			case err == nil:
-				s.counts.add(to.topic, "NumberOfNotificationsRedrivenToDlq", 1)
+				s.count(to.topic, "NumberOfNotificationsRedrivenToDlq", 1)
 			case service.IsFinal(err):
-				s.counts.add(to.topic, "NumberOfNotificationsFailedToRedriveToDlq", 1)
+				s.count(to.topic, "NumberOfNotificationsFailedToRedriveToDlq", 1)
 			default:
 				again = append(again, failed[i])
 			}
 		}
 	}
-	s.counts.add(to.topic, "NumberOfNotificationsFailed", len(failed))
+	s.count(to.topic, "NumberOfNotificationsFailed", len(failed))
 	return again
 }

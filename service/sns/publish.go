@@ -133,7 +133,7 @@ func (s *Service) publish(ctx context.Context, c *principal.Caller, x *fsm.Topic
 		err = s.cfg.Messages.Send(ctx, batch)
 	}
 	if err == nil {
-		s.counts.add(x, "NumberOfMessagesPublished", len(all))
+		s.count(x, "NumberOfMessagesPublished", len(all))
 	}
 	return translate(err)
 }

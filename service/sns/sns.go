@@ -48,7 +48,7 @@ type Service struct {
 	signer  fsm.Kept[*signer]
 	routes  fsm.Kept[*sync.Map] // a *route by the ID of its topic
 	clients fsm.Kept[*sync.Map] // an *http.Client by account
-	counts  *counters
+	counts  *points.Counters
 	// Fan-outs have their own seats, so that slow endpoints do not delay queues.
 	fanOuts, deliveries *fair.Semaphore
 }
@@ -59,7 +59,7 @@ const batchesAtOnce = 64
 // New returns a Service.
 func New(cfg Config) *Service {
 	return &Service{
-		cfg: cfg, steps: operation.NewSteps(cfg.Control, snsapi.API().Service, refusals), counts: newCounters(),
+		cfg: cfg, steps: operation.NewSteps(cfg.Control, snsapi.API().Service, refusals), counts: points.NewCounters("AWS/SNS", "TopicName"),
 		fanOuts: fair.NewSemaphore(batchesAtOnce), deliveries: fair.NewSemaphore(batchesAtOnce),
 	}
 }
@@ -73,7 +73,7 @@ func (s *Service) Controllers() []reconcile.Loop {
 	return []reconcile.Loop{
 		dispatch(messages.Consumer{Name: "sns-topics", Prefix: fsm.TopicPrefix + "-", Workers: 4, Handle: s.fanOut}),
 		dispatch(messages.Consumer{Name: "sns-subscriptions", Prefix: fsm.SubscriptionPrefix + "-", Workers: 1, Handle: s.deliverDue}),
-		s.sweeper(), s.metricsLoop(),
+		s.sweeper(), s.counts.Loop("sns-metrics", s.cfg.Log, s.cfg.Clock, s.cfg.PutMetrics),
 	}
 }
 
@@ -116,6 +116,10 @@ func invalid(parameter, reason string) *protocol.Error {
 		return bad("InvalidParameter", "Invalid parameter: %s", parameter)
 	}
 	return bad("InvalidParameter", "Invalid parameter: %s Reason: %s", parameter, reason)
+}
+
+func (s *Service) count(x *fsm.Topic, metric string, n int) {
+	s.counts.Add(points.Counter{Account: string(x.Account), Resource: x.Name, Name: metric, Unit: "Count"}, n)
 }
 
 func (s *Service) now() int64 { return s.cfg.Clock().UnixMilli() }

@@ -100,8 +100,8 @@ func TestAMessageForAMissingQueueIsADeadLetter(t *testing.T) {
 	r.deliverAfter(0)
 	r.expect("dead", "a")
 	counts := map[string]int{}
-	for c, n := range r.service.counts.take() {
-		counts[strings.TrimPrefix(c.metric, "NumberOf")] = n
+	for c, n := range r.service.counts.Take() {
+		counts[strings.TrimPrefix(c.Name, "NumberOf")] = n
 	}
 	r.equal(counts, "map[MessagesPublished:1 NotificationsFailed:1 NotificationsRedrivenToDlq:1]")
 }

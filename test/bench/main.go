@@ -70,7 +70,7 @@ func main() {
 	minio := flag.String("minio", ".tools/minio/bin/minio", "MinIO's binary")
 	short := flag.Bool("quick", false, "less of everything")
 	nodes := flag.String("nodes", "1,3", "sizes of the clusters")
-	tables := flag.String("tables", "objects,cluster,rebuild,tenants,queues,iam,nbd,rbd,inguest,guests,scale", "what to measure")
+	tables := flag.String("tables", "objects,cluster,rebuild,tenants,queues,logs,iam,nbd,rbd,inguest,guests,scale", "what to measure")
 	servers := regexp.MustCompile("")
 	flag.TextVar(servers, "servers", servers, "the block servers whose names match this regular expression")
 	cell := flag.Duration("cell", 0, "measuring time of each row of the table cluster; 2.5s, or 0.4s with -quick")
@@ -199,6 +199,11 @@ func (b *bench) tables(ctx context.Context) error {
 	if slices.Contains(b.only, "tenants") {
 		if err := b.tenants(ctx); err != nil {
 			return fmt.Errorf("two accounts: %w", err)
+		}
+	}
+	if slices.Contains(b.only, "logs") {
+		if err := b.logs(ctx); err != nil {
+			return fmt.Errorf("logs: %w", err)
 		}
 	}
 	if slices.Contains(b.only, "queues") {

@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
+	"github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs"
 	"github.com/aws/aws-sdk-go-v2/service/dlm"
 	"github.com/aws/aws-sdk-go-v2/service/ebs"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -77,6 +78,10 @@ var services = sync.OnceValue(func() map[string]service {
 		"kms": {
 			title: "KMS", name: "kms",
 			sdk: sdkOf(kms.NewFromConfig),
+		},
+		"logs": {
+			title: "CloudWatch Logs", name: "logs",
+			sdk: sdkOf(cloudwatchlogs.NewFromConfig),
 		},
 		"rbin": {
 			title: "Recycle Bin", name: "rbin",

@@ -59,11 +59,13 @@ func entryKind(number int) (write, check entryFunc) {
 		return createSecret, checkSecret
 	case number%11 == 0 && number < 10_000: // stays below the quota of queues
 		return createMessage, checkMessage
+	case number%7 == 0:
+		return createLogEvent, checkLogEvent
 	}
 	return putObject, checkObject
 }
 
-// ledger writes numbered objects, secrets and messages, each once, and remembers which were acknowledged.
+// ledger writes numbered objects, secrets, messages and log events, each once, and remembers which were acknowledged.
 type ledger struct {
 	next atomic.Int64
 

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,8 +54,8 @@ func NewAuthorizer(group Group, sealer Sealer, clock func() time.Time) *Authoriz
 //
 //   - The policy or a grant of a KMS key must allow a request too, also that of the root user.
 //
-//   - The policy of a secret, a queue or a topic can allow a request from its own account, and can deny one like a
-//     bucket's. Only that policy can admit a service.
+//   - The policy of a secret, a queue, a topic or a log group can allow a request from its own account, and can deny
+//     one like a bucket's. Only that policy can admit a service.
 //
 // The policy of the VPC endpoint by which an instance's request has come must allow everything too.
 //
@@ -128,7 +127,7 @@ type question struct {
 	need     []protocol.Access
 	buckets  map[fsm.BucketName]bucketPolicy // the buckets in need that have a policy; nil if none has
 	keys     map[string]*policy.Document     // the policies of KMS keys in need, by ARN; nil if there is none
-	attached map[string]*policy.Document     // likewise for secrets, queues and topics
+	attached map[string][]*policy.Document   // likewise for the resources in attachedPolicies
 }
 
 // has tells whether an action with the prefix is needed. A resource's policy counts whichever service is called.
@@ -201,8 +200,10 @@ func (a *Authorizer) decide(ctx context.Context, ask *question) error {
 			Action: n.Action, Resource: n.Resource, Caller: c, Now: now, Context: have.Context(n.Context),
 		}
 		bucket := ask.weigh(&have, &request)
-		if doc := cmp.Or(ask.keys[n.Resource], ask.attached[n.Resource]); doc != nil {
+		if doc := ask.keys[n.Resource]; doc != nil {
 			have.Policies.Resource = []*policy.Document{doc}
+		} else if docs := ask.attached[n.Resource]; docs != nil {
+			have.Policies.Resource = docs
 		}
 		if n.ObjectTags && have.Policies.AskForObjectTags() {
 			if request.Context, err = a.withObjectTags(ctx, n.Resource, request.Context); err != nil {

@@ -6,24 +6,35 @@ import (
 
 	"hive/awsd/auth/policy"
 	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
 )
 
-// attachedPolicies find the policy of an account's resource by its ARN, for the prefix of each service's actions. They
-// return "" if there is none.
-var attachedPolicies = map[string]func(v *fsm.View, owner fsm.AccountID, arn string) string{
-	"secretsmanager": func(v *fsm.View, owner fsm.AccountID, arn string) string {
+// attachedPolicies find the policies of an account's resource by its ARN, for the prefix of each service's actions. ""
+// stands for none.
+var attachedPolicies = map[string]func(v *fsm.View, owner fsm.AccountID, arn string) []string{
+	"logs": func(v *fsm.View, owner fsm.AccountID, arn string) []string {
+		if arn == "*" { // so no policy can keep the account from changing its policies
+			return nil
+		}
+		all := fsm.LogPoliciesOf(v, owner, "")
+		if x, ok := fsm.LogGroupByARN(v, owner, arn); ok {
+			all = append(all, fsm.LogPoliciesOf(v, owner, x.ID)...)
+		}
+		return operation.Each(all, func(x fsm.LogPolicy) string { return x.Now(v) })
+	},
+	"secretsmanager": func(v *fsm.View, owner fsm.AccountID, arn string) []string {
 		x, _ := fsm.SecretByARN(v, owner, arn)
-		return x.PolicyNow(v)
+		return []string{x.PolicyNow(v)}
 	},
-	"sns": func(v *fsm.View, owner fsm.AccountID, arn string) string {
+	"sns": func(v *fsm.View, owner fsm.AccountID, arn string) []string {
 		x, _ := fsm.Topics.Get(v, fsm.TopicKey(owner, arn[strings.LastIndexByte(arn, ':')+1:]))
-		return x.PolicyNow(v)
+		return []string{x.PolicyNow(v)}
 	},
-	"sqs": func(v *fsm.View, owner fsm.AccountID, arn string) string {
+	"sqs": func(v *fsm.View, owner fsm.AccountID, arn string) []string {
 		x, _ := fsm.Queues.Get(v, fsm.QueueKey(owner, arn[strings.LastIndexByte(arn, ':')+1:]))
-		return x.PolicyNow(v)
+		return []string{x.PolicyNow(v)}
 	},
 }
 
@@ -58,31 +69,31 @@ func (a *Authorizer) readAttached(ask *question) error {
 			if !hasAttachedPolicy(n) || foreign(ask.caller, n.Resource) {
 				continue
 			}
-			text := attachedPolicies[serviceOf(n.Action)](v, fsm.AccountID(ask.caller.Account), n.Resource)
-			if text == "" {
-				continue
+			var docs []*policy.Document
+			for _, text := range attachedPolicies[serviceOf(n.Action)](v, fsm.AccountID(ask.caller.Account), n.Resource) {
+				if text == "" {
+					continue
+				}
+				doc, err := a.docs.parse(text, policy.Attached)
+				if err != nil {
+					return err
+				}
+				if ask.attached == nil {
+					ask.attached = map[string][]*policy.Document{}
+				}
+				docs = append(docs, doc)
+				ask.attached[n.Resource] = docs
 			}
-			doc, err := a.docs.parse(text, policy.Attached)
-			if err != nil {
-				return err
-			}
-			if ask.attached == nil {
-				ask.attached = map[string]*policy.Document{}
-			}
-			ask.attached[n.Resource] = doc
 		}
 		return nil
 	})
 }
 
-// deliveryDecision evaluates the policy of an account's resource for the service principal in c.Delivery. doc may be nil.
-func (a *Authorizer) deliveryDecision(c *principal.Caller, n protocol.Access, doc *policy.Document) policy.Decision {
-	if doc == nil {
-		return policy.Decision{Effect: policy.ImplicitDeny, Cause: policy.ResourcePolicy}
-	}
+// deliveryDecision evaluates the policy of an account's resource for the service principal in c.Delivery.
+func (a *Authorizer) deliveryDecision(c *principal.Caller, n protocol.Access, docs ...*policy.Document) policy.Decision {
 	keys := c.Delivery.Keys()
 	maps.Copy(keys, n.Context)
-	return policy.Decide(&policy.Policies{Resource: []*policy.Document{doc}, ResourceAccount: c.Account}, &policy.Request{
+	return policy.Decide(&policy.Policies{Resource: docs, ResourceAccount: c.Account}, &policy.Request{
 		Action: n.Action, Resource: n.Resource, Caller: &principal.Caller{Secure: true, Region: c.Region},
 		Service: c.Delivery.Name, Now: a.clock(), Context: keys,
 	})
@@ -91,7 +102,7 @@ func (a *Authorizer) deliveryDecision(c *principal.Caller, n protocol.Access, do
 // admitDelivery refuses a service's message unless the policy of the queue or topic allows it.
 func (a *Authorizer) admitDelivery(ask *question) error {
 	for _, n := range ask.need {
-		if d := a.deliveryDecision(ask.caller, n, ask.attached[n.Resource]); d.Effect != policy.Allow {
+		if d := a.deliveryDecision(ask.caller, n, ask.attached[n.Resource]...); d.Effect != policy.Allow {
 			named := *ask.caller
 			named.ARN = named.Delivery.Name
 			return a.denied(&refused{caller: &named, service: ask.service, need: n, all: ask.need, decision: d})

@@ -14,6 +14,7 @@ type evaluation struct {
 	action string // in lower case
 	arn    arn
 	isARN  bool
+	alias  *arn   // another ARN of the resource
 	owner  string // account of the resource
 
 	root     bool // the caller is allowed everything by default
@@ -46,6 +47,11 @@ func (e *evaluation) prepare(p *Policies, r *Request) {
 	c := r.Caller
 	e.Request, e.action, e.bounded = r, strings.ToLower(r.Action), p.HasBoundary
 	e.arn, e.isARN = splitARN(r.Resource)
+	// A policy can name a log group with or without the ":*" that covers its streams.
+	if group, stream, ok := strings.Cut(e.arn.parts[5], ":log-stream:"); ok && stream == "" && e.arn.parts[2] == "logs" {
+		alias, _ := splitARN(r.Resource[:len(r.Resource)-len(e.arn.parts[5])] + group)
+		e.alias = &alias
+	}
 	e.foreign = p.ResourceAccount != "" && p.ResourceAccount != c.Account
 	e.owner = p.ResourceAccount
 	if e.owner == "" {

@@ -22,7 +22,7 @@ const (
 	Managed              // like Identity, but only version 2012-10-17
 	Endpoint             // policy of a VPC endpoint
 	Key                  // policy of a KMS key
-	Attached             // policy of a secret, a queue or a topic
+	Attached             // policy of a secret, a queue, a topic or log groups
 )
 
 // Document is a parsed policy. It is immutable.

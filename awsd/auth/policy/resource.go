@@ -69,5 +69,5 @@ func arnParts(s string) ([]string, error) {
 }
 
 func (r *resource) match(e *evaluation) bool {
-	return r.any || e.isARN && r.arn.match(e, &e.arn)
+	return r.any || e.isARN && r.arn.match(e, &e.arn) || e.alias != nil && r.arn.match(e, e.alias)
 }

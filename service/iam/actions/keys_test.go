@@ -123,6 +123,11 @@ func typeOf(arn string) string {
 		}
 		return "bucket"
 	}
+	if strings.Contains(arn, ":log-stream:") && !strings.HasSuffix(arn, ":") {
+		return "log-stream"
+	} else if strings.HasPrefix(arn, "arn:aws:logs:") {
+		return "log-group"
+	}
 	if strings.HasPrefix(arn, "arn:aws:sns:") {
 		return "topic"
 	}

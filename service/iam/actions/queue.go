@@ -50,7 +50,7 @@ func onQueue[In any]() rule {
 	}}
 }
 
-func queueTags(tags map[string]string) (out []fact) {
+func mappedTags(tags map[string]string) (out []fact) {
 	for _, name := range slices.Sorted(maps.Keys(tags)) {
 		out = append(out, requestTag(name, tags[name])...)
 	}
@@ -58,7 +58,7 @@ func queueTags(tags map[string]string) (out []fact) {
 }
 
 func createQueue(r *request, in *sdk.CreateQueueInput) {
-	x, tags := r.queue(r.account(), aws.ToString(in.QueueName)), queueTags(in.Tags)
+	x, tags := r.queue(r.account(), aws.ToString(in.QueueName)), mappedTags(in.Tags)
 	if !x.found { // as in AWS, a new queue already has its tags
 		for name, value := range in.Tags {
 			x.tags = append(x.tags, fsm.Tag{Key: name, Value: value})
@@ -75,7 +75,7 @@ func getQueueURL(r *request, in *sdk.GetQueueUrlInput) {
 
 func listQueues(r *request, _ *sdk.ListQueuesInput) { r.need(r.queue(r.account(), "")) }
 
-func tagQueue(r *request, in *sdk.TagQueueInput) { r.need(r.queueAt(in.QueueUrl), queueTags(in.Tags)) }
+func tagQueue(r *request, in *sdk.TagQueueInput) { r.need(r.queueAt(in.QueueUrl), mappedTags(in.Tags)) }
 
 func untagQueue(r *request, in *sdk.UntagQueueInput) {
 	r.need(r.queueAt(in.QueueUrl), key("aws:tagkeys", in.TagKeys...))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
@@ -140,6 +141,29 @@ var rules = map[string]rule{
 	"kms UpdateKeyDescription":                        onKey[kms.UpdateKeyDescriptionInput](),
 	"kms Verify":                                      ruleOf(verifySignature),
 	"kms VerifyMac":                                   ruleOf(verifyMAC),
+	"logs AssociateKmsKey":                            onLogGroup[cloudwatchlogs.AssociateKmsKeyInput](),
+	"logs CreateLogGroup":                             ruleOf(createLogGroup),
+	"logs CreateLogStream":                            onLogGroup[cloudwatchlogs.CreateLogStreamInput](),
+	"logs DeleteLogGroup":                             onLogGroup[cloudwatchlogs.DeleteLogGroupInput](),
+	"logs DeleteLogStream":                            onLogGroup[cloudwatchlogs.DeleteLogStreamInput](),
+	"logs DeleteMetricFilter":                         onLogGroup[cloudwatchlogs.DeleteMetricFilterInput](),
+	"logs DeleteRetentionPolicy":                      onLogGroup[cloudwatchlogs.DeleteRetentionPolicyInput](),
+	"logs DescribeLogGroups":                          onLogGroup[cloudwatchlogs.DescribeLogGroupsInput](),
+	"logs DescribeLogStreams":                         onLogGroup[cloudwatchlogs.DescribeLogStreamsInput](),
+	"logs DescribeMetricFilters":                      onLogGroup[cloudwatchlogs.DescribeMetricFiltersInput](),
+	"logs DisassociateKmsKey":                         onLogGroup[cloudwatchlogs.DisassociateKmsKeyInput](),
+	"logs FilterLogEvents":                            onLogGroup[cloudwatchlogs.FilterLogEventsInput](),
+	"logs GetLogEvents":                               onLogGroup[cloudwatchlogs.GetLogEventsInput](),
+	"logs ListTagsForResource":                        onLogGroup[cloudwatchlogs.ListTagsForResourceInput](),
+	"logs ListTagsLogGroup":                           onLogGroup[cloudwatchlogs.ListTagsLogGroupInput](),
+	"logs PutLogEvents":                               onLogGroup[cloudwatchlogs.PutLogEventsInput](),
+	"logs PutLogGroupDeletionProtection":              onLogGroup[cloudwatchlogs.PutLogGroupDeletionProtectionInput](),
+	"logs PutMetricFilter":                            onLogGroup[cloudwatchlogs.PutMetricFilterInput](),
+	"logs PutRetentionPolicy":                         onLogGroup[cloudwatchlogs.PutRetentionPolicyInput](),
+	"logs TagLogGroup":                                tagLogGroup,
+	"logs TagResource":                                tagLogResource,
+	"logs UntagLogGroup":                              untagLogGroup,
+	"logs UntagResource":                              untagLogResource,
 	"monitoring EnableAlarmActions":                   ruleOf(enableAlarmActions),
 	"monitoring PutMetricAlarm":                       ruleOf(putMetricAlarm),
 	"monitoring SetAlarmState":                        ruleOf(setAlarmState),

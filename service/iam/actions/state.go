@@ -47,6 +47,7 @@ var finders = map[string]finder{
 	"retention-rule":   {name: findRetentionRule, arn: retentionRuleByARN},
 	"acm-certificate":  {arn: findACMCertificate},
 	"secret":           {arn: secretByARN},
+	"log-group":        {arn: logGroupByARN},
 	"topic":            {arn: topicByARN},
 	"queue":            {arn: queueByARN},
 	"recycled":         {name: findRecycled},

@@ -166,6 +166,7 @@ func serviceWorld(d *fsm.Draft, tags []fsm.Tag) {
 	}
 	fsm.Queues.Save(d, fsm.QueueKey(mine, "x"), fsm.Queue{ID: "queue-1", Account: mine, Name: "x", Tags: tags})
 	fsm.Topics.Save(d, fsm.TopicKey(mine, "x"), fsm.Topic{ID: "topic-1", Account: mine, Name: "x", Tags: tags})
+	fsm.LogGroups.Save(d, fsm.LogGroupKey(mine, "x"), fsm.LogGroup{ID: "log-group-1", Account: mine, Name: "x", Tags: tags})
 	fsm.Secrets.Save(d, secret.Key(), secret)
 	const rule = fsm.RetentionRulePrefix + "x"
 	fsm.RetentionRules.Save(d, rule, fsm.RetentionRule{ID: rule, Account: mine, Type: "volume", Tags: tags})
@@ -182,6 +183,7 @@ func serviceWorld(d *fsm.Draft, tags []fsm.Tag) {
 // members has values for the members of inputs, by the end of their names without a plural s. The first line that
 // matches counts. Other members are "x". OWN: is the beginning of the ARNs of the called service.
 const members = `
+logs ResourceArn OWN:log-group:x
 sns SubscriptionArn OWN:x:1
 sns Arn OWN:x
 sqs SourceArn OWN:x

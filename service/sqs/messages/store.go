@@ -15,6 +15,7 @@ import (
 	"hive/index"
 	"hive/internal/supervise"
 	"hive/service"
+	"hive/service/kms/datakey"
 	"hive/service/kms/keystore"
 )
 
@@ -35,11 +36,13 @@ type Config struct {
 type Store struct {
 	cfg     Config
 	waiting *waiters
-	keys    dataKeys
+	keys    *datakey.Cache
 }
 
 // New returns a Store. Its Watcher must run for Await to return.
-func New(cfg Config) *Store { return &Store{cfg: cfg, waiting: newWaiters()} }
+func New(cfg Config) *Store {
+	return &Store{cfg: cfg, waiting: newWaiters(), keys: datakey.New(cfg.Control, cfg.Keys, cfg.Rand)}
+}
 
 const (
 	// maxInline is the largest content that goes through Raft. It keeps a batch of ten within one frame of the journal.

@@ -10,6 +10,7 @@ import { ACM } from '@aws-sdk/client-acm';
 import { AutoScaling } from '@aws-sdk/client-auto-scaling';
 import { CloudTrail } from '@aws-sdk/client-cloudtrail';
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
+import { CloudWatchLogs } from '@aws-sdk/client-cloudwatch-logs';
 import { DLM } from '@aws-sdk/client-dlm';
 import { EBS } from '@aws-sdk/client-ebs';
 import { EC2 } from '@aws-sdk/client-ec2';
@@ -55,6 +56,7 @@ const services: Record<string, new (config: Config) => Client> = {
 	elbv2: ElasticLoadBalancingV2,
 	iam: IAM,
 	kms: KMS,
+	logs: CloudWatchLogs,
 	rbin: Rbin,
 	resourcegroupstaggingapi: ResourceGroupsTaggingAPI,
 	route53: Route53,

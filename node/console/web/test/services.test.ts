@@ -1,5 +1,5 @@
-// Submits every form of KMS, Parameter Store, Secrets Manager, SQS, SNS, Route 53, alarms, snapshot schedules and the
-// Recycle Bin.
+// Submits every form of KMS, Parameter Store, Secrets Manager, SQS, SNS, logs, Route 53, alarms, snapshot schedules and
+// the Recycle Bin.
 import { strict as assert } from 'node:assert';
 import { api, env, fill, flow, open, press, step, type Visit, write } from './lab';
 import { act, confirmDelete, gone, jump, retag, review, reviewWithList, search, shows, until } from './resources';
@@ -137,6 +137,25 @@ async function topics(v: Visit) {
 	await act(v, 'Publish message', { right: { 'Message body': 'order 7' } });
 	await reviewWithList(v, 'topic', 'news');
 	await confirmDelete(v, 'Delete topic', 'news');
+}
+
+async function logGroups(v: Visit) {
+	const stream = { LogGroupName: '/shop/web', LogStreamName: 'web-1' };
+	await open(v, '/logs');
+	await act(v, 'Create log group', { wrong: { Name: 'my logs' }, right: { Name: stream.LogGroupName } });
+	await api(v, 'logs/CreateLogStream', stream);
+	const LogEvents = ['<b>started</b>', 'ERROR disk'].map((Message) => ({ Timestamp: Date.now(), Message }));
+	await api(v, 'logs/PutLogEvents', { ...stream, LogEvents });
+	await act(v, 'Edit retention', { right: { Retention: '7 days' } });
+	await shows(v, '<b>started</b>');
+	await act(v, 'Filter events', { wrong: { 'Filter pattern': '{' }, right: { 'Filter pattern': 'ERROR' } });
+	await shows(v, '1 event for ERROR');
+	await act(v, 'Create metric filter', {
+		wrong: { Name: 'errors', Namespace: 'AWS/EC2', 'Metric name': 'Errors' },
+		right: { Namespace: 'Shop' },
+	});
+	await reviewWithList(v, 'log-group', stream.LogGroupName);
+	await confirmDelete(v, 'Delete log group', stream.LogGroupName);
 }
 
 async function route53(v: Visit) {
@@ -337,7 +356,19 @@ async function globalSearch(v: Visit) {
 }
 
 await flow(async (v) => {
-	for (const part of [kms, parameters, secrets, queues, topics, route53, alarms, schedules, recycleBin, globalSearch]) {
+	for (const part of [
+		kms,
+		parameters,
+		secrets,
+		queues,
+		topics,
+		logGroups,
+		route53,
+		alarms,
+		schedules,
+		recycleBin,
+		globalSearch,
+	]) {
 		await step(v, part.name, () => part(v));
 	}
 });

@@ -22,7 +22,7 @@ export function useResource<T>(load: Loader<T>, poll = false): Loaded<T> {
 }
 
 export function isDenied(error: unknown): error is ApiError {
-	return error instanceof ApiError && /^(AccessDenied|UnauthorizedOperation)/.test(error.code);
+	return error instanceof ApiError && /^(AccessDenied|AuthorizationError|UnauthorizedOperation)/.test(error.code);
 }
 
 // ifAllowed resolves to undefined if the user lacks the permission for a request. Other errors pass through.

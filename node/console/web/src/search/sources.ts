@@ -12,6 +12,7 @@ import { lifecyclePolicies } from '../services/dlm';
 import { nameInARN } from '../services/elb';
 import { kmsKeys } from '../services/kms';
 import { loadBalancers } from '../services/loadbalancers';
+import { logGroups } from '../services/loggroups';
 import { parameters } from '../services/parameters';
 import { queues } from '../services/queues';
 import { bins, retentionRules } from '../services/recyclebin';
@@ -230,6 +231,7 @@ export const accountSources: Source[] = [
 	ofKind(queues),
 	ofKind(topics),
 	ofKind(alarms),
+	ofKind(logGroups),
 	ofKind(lifecyclePolicies),
 	ofKind(retentionRules),
 	...networking,

@@ -11,6 +11,7 @@ import {
 	Inbox,
 	KeyRound,
 	LockKeyhole,
+	Logs,
 	type LucideIcon,
 	Megaphone,
 	Network,
@@ -97,6 +98,7 @@ export const pageGroups: { name?: string; pages: PageEntry[] }[] = [
 	{
 		name: shell.management,
 		pages: [
+			page('logs', shell.logs, Logs, () => import('../services/loggroups')),
 			page('alarms', shell.alarms, Bell, () => import('../services/alarms')),
 			page('parameters', shell.parameters, SlidersHorizontal, () => import('../services/parameters')),
 		],

@@ -352,6 +352,43 @@ export const sns = {
 	pending: 'Pending confirmation',
 };
 
+export const logs = {
+	title: shell.logs,
+	noun: 'Log group',
+	none: 'No log groups',
+	about: 'A log group of CloudWatch Logs stores the events of an application.',
+	create: 'Create log group',
+	remove: 'Delete log group',
+	removeWarning: 'All of its streams and events are deleted.',
+	encryption: sqs.encryption,
+	managed: sns.managed,
+	stored: 'Stored',
+	retention: 'Retention',
+	retentionHint: 'Older events are deleted.',
+	editRetention: 'Edit retention',
+	forever: 'Never expire',
+	days: (n: number) => (n === 1 ? '1 day' : `${n} days`),
+	events: 'Events',
+	search: 'Filter events',
+	pattern: 'Filter pattern',
+	patternHint: 'For example ERROR, or { $.status >= 500 }.',
+	streamPrefix: 'Stream name prefix',
+	shown: (n: number, pattern: string, more: boolean) =>
+		`${n === 1 ? '1 event' : `${n} events`}${pattern && ` for ${pattern}`}, newest first.${more ? ' Use the CLI to read older ones.' : ''}`,
+	streams: 'Latest streams',
+	lastEvent: 'Last event',
+	removeStream: 'Delete stream',
+	removeStreamWarning: 'All of its events are deleted.',
+	filters: 'Metric filters',
+	createFilter: 'Create metric filter',
+	removeFilter: 'Delete metric filter',
+	removeFilterWarning: 'Its metric gets no more values.',
+	namespace: 'Namespace',
+	metric: 'Metric name',
+	value: 'Metric value',
+	valueHint: 'A number, or a field such as $.latency.',
+};
+
 export const cloudwatch = {
 	title: shell.alarms,
 	noun: 'Alarm',
