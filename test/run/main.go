@@ -28,8 +28,10 @@ type stage struct {
 func (s stage) command(ctx context.Context, args ...string) *exec.Cmd {
 	cgo, flags := "CGO_ENABLED=0", []string{"-trimpath"}
 	if s.race {
-		// The cipher of bcrypt is slow on purpose, and sees only bcrypt's own copies.
-		cgo, flags = "CGO_ENABLED=1", append(flags, "-race", "-gcflags=golang.org/x/crypto/blowfish=-race=false")
+		// The cipher of bcrypt is slow on purpose, and sees only bcrypt's own copies. The SDK's generated
+		// clients are most of the code, and compile a third faster without the detector.
+		cgo, flags = "CGO_ENABLED=1", append(flags, "-race", "-gcflags=golang.org/x/crypto/blowfish=-race=false",
+			"-gcflags=github.com/aws/aws-sdk-go-v2/service/...=-race=false -dwarf=false -l")
 	}
 	cmd := exec.CommandContext(ctx, "go", slices.Insert(args, 1, flags...)...)
 	cmd.Env = append(os.Environ(), cgo)
