@@ -98,6 +98,8 @@ func fillByName(v reflect.Value, name string) {
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		fillByName(v.Index(0), name)
+	case reflect.Map:
+		v.Set(reflect.ValueOf(map[string]string{name: name}))
 	case reflect.Array:
 		for i := range v.Len() {
 			fillByName(v.Index(i), name)

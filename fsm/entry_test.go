@@ -31,7 +31,7 @@ func TestEveryNewBlobIsFoundInTheLog(t *testing.T) {
 	// CompleteUpload moves the blobs of parts, and CommitRename those of another key.
 	want := []Kind{
 		KindOf(&PutObject{}), KindOf(&PutPart{}), KindOf(&CompleteUpload{}), KindOf(&ReplaceBlobs{}),
-		KindOf(&CommitRename{}), KindOf(&RecordChunks{}),
+		KindOf(&CommitRename{}), KindOf(&RecordChunks{}), KindOf(&SendMessages{}), KindOf(&PutLogBatch{}),
 	}
 	if !slices.Equal(with, want) {
 		t.Errorf("commands %v have blobs: NewBlobs must know them", with)

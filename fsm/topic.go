@@ -35,8 +35,8 @@ type Subscription struct {
 	Topic    string    `cbor:"3,keyasint"`
 	Protocol string    `cbor:"4,keyasint"`
 	Endpoint string    `cbor:"5,keyasint"` // without a URL's password
-	// Sealed has the token that confirms or ends it, and a URL's password. Its context is SealContext.
-	Sealed []byte `cbor:"6,keyasint,omitempty"`
+	// Sealed has the token that confirms or ends it, and a URL's password.
+	Sealed []byte `cbor:"6,keyasint,omitempty"` // sealed with SealContext
 	// Asked is when its endpoint was last asked to confirm it. It is 0 once it is confirmed.
 	Asked int64 `cbor:"7,keyasint,omitempty"`
 	// Authenticated is set if only a signed request can end it.

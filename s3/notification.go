@@ -10,10 +10,10 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/index"
 	"hive/s3/notify"
-	"hive/service"
 )
 
 // This file has the notification configurations of buckets. notificationrule.go checks them, and package notify acts on them.
@@ -72,7 +72,7 @@ func (s *Service) testDestinations(ctx context.Context, bucket string, all []des
 			continue
 		}
 		tested[d.arn] = true
-		if err := s.cfg.Notify(ctx, bucket, d.arn, test); service.IsFinal(err) {
+		if err := s.cfg.Notify(ctx, bucket, d.arn, test); protocol.IsFinal(err) {
 			return invalidArgument.says("Unable to validate the following destination configurations", "ArgumentName1", d.arn,
 				"ArgumentValue1", "The destination "+d.kind.noun+" does not allow S3 to publish notifications from this bucket: "+err.Error())
 		} else if err != nil {

@@ -2,8 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"strings"
 	"unicode"
 
@@ -11,7 +9,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"hive/awsd/auth/principal"
-	"hive/awsd/protocol"
 )
 
 // Messenger sends the notifications of services to accounts' queues and topics.
@@ -31,11 +28,4 @@ func (m *Messenger) Send(ctx context.Context, c *principal.Caller, arn, subject,
 	subject = string(short[:min(len(short), maxSubject)])
 	_, err = m.SNS.Call(ctx, c, "Publish", &sns.PublishInput{TopicArn: &arn, Subject: &subject, Message: &body})
 	return err
-}
-
-// IsFinal reports whether an error of a queue or a topic would also be that of a retry.
-func IsFinal(err error) bool {
-	refusal, ok := errors.AsType[*protocol.Error](err)
-	return ok && refusal.Status < http.StatusInternalServerError &&
-		refusal.Status != http.StatusTooManyRequests && refusal.Code != "OverLimit"
 }

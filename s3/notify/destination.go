@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/service"
 )
 
 // SendFunc sends a message about a bucket to a queue or topic of the bucket's owner.
@@ -34,7 +34,7 @@ type destination struct {
 func (d destination) send(ctx context.Context, m *message) error {
 	bucket, _ := fsm.ObjectID(m.order).Split()
 	err := d.cfg.Send(ctx, string(bucket), d.arn, m.body)
-	if service.IsFinal(err) {
+	if protocol.IsFinal(err) {
 		d.cfg.Log.Debug("notification dropped: its destination refuses it", "bucket", bucket, "destination", d.arn, "err", err)
 		return nil
 	}

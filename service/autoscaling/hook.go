@@ -12,8 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/service"
 )
 
 const (
@@ -66,7 +66,7 @@ func (s *Service) testHook(ctx context.Context, g *fsm.ScalingGroup, h types.Lif
 	if own {
 		err = s.send(ctx, &m)
 	}
-	if !own || service.IsFinal(err) {
+	if !own || protocol.IsFinal(err) {
 		return invalid("Unable to publish test message to notification target %s using IAM role %s. "+
 			"Please check your target and role configuration and try to put lifecycle hook again.", m.Destination, m.Role)
 	}

@@ -10,9 +10,9 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
+	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/reconcile"
-	"hive/service"
 )
 
 func messageTime(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
@@ -81,7 +81,7 @@ func (s *Service) sendAll(ctx context.Context) error {
 		if stuck[m.Destination] && !late {
 			continue
 		}
-		if err := s.send(ctx, &m); err != nil && !late && !service.IsFinal(err) {
+		if err := s.send(ctx, &m); err != nil && !late && !protocol.IsFinal(err) {
 			stuck[m.Destination], failure = true, errors.Join(failure, err)
 			continue
 		} else if err != nil {

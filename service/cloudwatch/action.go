@@ -13,8 +13,8 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
+	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/service"
 )
 
 // Actions does what alarms ask for.
@@ -167,7 +167,7 @@ func (s *Service) tell(ctx context.Context, x fsm.Alarm, d *definition, arn, nam
 	default:
 		return true, fmt.Errorf("the topic or notification target %s no longer exists", name)
 	}
-	return err == nil || service.IsFinal(err), err
+	return err == nil || protocol.IsFinal(err), err
 }
 
 // snsStatistics are the names of statistics in messages.

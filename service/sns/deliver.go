@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/fair"
 	"hive/internal/supervise"
-	"hive/service"
 	"hive/service/sqs/messages"
 )
 
@@ -61,7 +61,7 @@ func (s *Service) deliverSome(ctx context.Context, to *subscriber, most int) (in
 	}
 	again := s.settle(ctx, to, all, results, func(m pending, err error) bool {
 		_, retries := to.policy.Retry.delay(int(m.from.Message.Receives))
-		return !retries || errors.Is(err, errRejected) || service.IsFinal(err)
+		return !retries || errors.Is(err, errRejected) || protocol.IsFinal(err)
 	})
 	var later []fsm.VisibilityChange
 	for _, m := range again {

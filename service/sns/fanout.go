@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hive/awsd/operation"
+	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/fair"
 	"hive/internal/supervise"
@@ -65,7 +66,7 @@ func (s *Service) handOver(ctx context.Context, to *subscriber, all []pending) e
 		limited, cancel := context.WithTimeout(ctx, operation.Deadline/2) // leaves time to postpone them
 		results := s.toQueue(limited, to, to.Endpoint, wanted)
 		cancel()
-		wanted = s.settle(ctx, to, wanted, results, func(_ pending, err error) bool { return service.IsFinal(err) })
+		wanted = s.settle(ctx, to, wanted, results, func(_ pending, err error) bool { return protocol.IsFinal(err) })
 	}
 	if len(wanted) == 0 {
 		return nil
@@ -121,7 +122,7 @@ func (s *Service) settle(
 			switch {
 			case err == nil:
 				s.count(to.topic, "NumberOfNotificationsRedrivenToDlq", 1)
-			case service.IsFinal(err):
+			case protocol.IsFinal(err):
 				s.count(to.topic, "NumberOfNotificationsFailedToRedriveToDlq", 1)
 			default:
 				again = append(again, failed[i])

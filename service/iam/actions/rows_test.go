@@ -54,7 +54,7 @@ func TestEveryRuleInGoHasARow(t *testing.T) {
 }
 
 func TestAccessLevelsAreSane(t *testing.T) {
-	reading := []string{"Describe", "List", "Get", "BatchGet", "Head", "Search", "Lookup", "Select", "Simulate"}
+	reading := []string{"Describe", "List", "Get", "BatchGet", "Head", "Search", "Lookup", "Select", "Simulate", "Filter", "TestMetricFilter"}
 	for _, s := range Services() {
 		for _, r := range Rows(s) {
 			reads := slices.ContainsFunc(reading, func(p string) bool { return strings.HasPrefix(r.Operation, p) })
@@ -71,7 +71,7 @@ func TestAccessLevelsAreSane(t *testing.T) {
 			if tags != (r.Level == Tagging) {
 				t.Errorf("%s %s is %s", s, r.Operation, r.Level)
 			}
-			if s != "autoscaling" && s != "dlm" && r.Level != Permissions && (strings.Contains(r.Operation, "Policy") || strings.Contains(r.Operation, "Boundary")) && !reads && r.Operation != "UpdateAccountPasswordPolicy" && r.Level != Tagging {
+			if s != "autoscaling" && s != "dlm" && !strings.HasSuffix(r.Operation, "RetentionPolicy") && r.Level != Permissions && (strings.Contains(r.Operation, "Policy") || strings.Contains(r.Operation, "Boundary")) && !reads && r.Operation != "UpdateAccountPasswordPolicy" && r.Level != Tagging {
 				t.Errorf("%s %s is %s", s, r.Operation, r.Level)
 			}
 		}

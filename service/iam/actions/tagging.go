@@ -75,6 +75,12 @@ func (r *request) needARN(arn, verb string, tags []fact) {
 		}
 	}
 	switch {
+	case a.Service == "logs":
+		x = r.logStream(arn, "")
+	case a.Service == "sqs": // these ARNs have no type
+		x = r.queueNamed(&arn)
+	case a.Service == "sns":
+		x = r.topic(arn)
 	case x.kind == nil:
 	case x.kind.id != "": // the ARN has an id, which for a key pair is not its name
 		x.record = x.kind.byID(r.env, id).record
