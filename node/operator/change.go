@@ -277,10 +277,7 @@ func (o *Operator) transfer(ctx context.Context, ch admin.Change, say func(strin
 			say(fmt.Sprintf("%s: %s is already the leader", g.ID(), leader))
 			continue
 		}
-		if err := g.TransferLeadership(ctx, ch.Node); err != nil {
-			return fmt.Errorf("%s: %w", g.ID(), err)
-		}
-		leader, err := waitLeader(ctx, g, ch.Node)
+		leader, err := moveLeader(ctx, g, ch.Node)
 		if err == nil && len(g.Nodes()) > 0 { // or it would hand the leadership back
 			err = o.cfg.Placer.Prefer(ctx, g.ID(), leader)
 		}
@@ -290,6 +287,25 @@ func (o *Operator) transfer(ctx context.Context, ch admin.Change, say func(strin
 		say(fmt.Sprintf("%s: %s is the leader", g.ID(), leader))
 	}
 	return nil
+}
+
+// electionTimeout is how long a node has to win the election that a transfer of leadership starts.
+const electionTimeout = 3 * time.Second
+
+// moveLeader transfers a group's leadership, and returns the new leader. Raft reports success once the old leader has
+// stepped down. On a busy host another node can then win the election, so the transfer is repeated.
+func moveLeader(ctx context.Context, g Group, to fsm.NodeID) (fsm.NodeID, error) {
+	for {
+		if err := g.TransferLeadership(ctx, to); err != nil {
+			return "", fmt.Errorf("%s: %w", g.ID(), err)
+		}
+		election, cancel := context.WithTimeout(ctx, electionTimeout)
+		leader, err := waitLeader(election, g, to)
+		cancel()
+		if err == nil || ctx.Err() != nil {
+			return leader, err
+		}
+	}
 }
 
 // waitLeader waits until this node knows a leader. If want is set, it waits for that leader.

@@ -85,3 +85,14 @@ func TestAChangeOfMembershipIsCarriedOutStepByStep(t *testing.T) {
 		t.Errorf("the trail has %q, want %q", got, want)
 	}
 }
+
+func TestATransferIsRepeatedIfAnotherNodeWinsTheElection(t *testing.T) {
+	t.Parallel()
+	r := operatortest.New(t)
+	g := r.Groups[0]
+	g.Upset = "n-c"
+	err := r.Change(t.Context(), admin.Change{Action: admin.TransferLeadership, Node: "b"}, func(admin.Progress) {})
+	if leader, _ := g.Leader(); err != nil || leader != "n-b" {
+		t.Errorf("the leader is %s, want n-b: %v", leader, err)
+	}
+}

@@ -4,6 +4,7 @@ package operatortest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -211,6 +212,8 @@ type Group struct {
 	id     fsm.GroupID
 	ready  chan struct{}
 	Silent bool // its log does not answer; set by the test before the first call
+	// Upset wins the next election instead of the node that was to lead. The test sets it before the transfer.
+	Upset fsm.NodeID
 
 	mu      sync.Mutex // guards the fields below
 	servers []cluster.Server
@@ -259,7 +262,7 @@ func (g *Group) Leader() (fsm.NodeID, bool) {
 func (g *Group) TransferLeadership(_ context.Context, to fsm.NodeID) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.leader = to
+	g.leader, g.Upset = cmp.Or(g.Upset, to), ""
 	return nil
 }
 
