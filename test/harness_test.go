@@ -168,7 +168,10 @@ func command(t *testing.T, env []string, argv ...string) (string, error) {
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err := cmd.Run()
 	if err != nil {
-		err = fmt.Errorf("%s: %w\n%s", strings.Join(argv, " "), err, out.String())
+		// The summary of a run shows only the first line, and a program's last line usually says why it failed.
+		said := strings.TrimSpace(out.String())
+		last := said[strings.LastIndexByte(said, '\n')+1:]
+		err = fmt.Errorf("%w: %.200s\n$ %s\n%s", err, last, strings.Join(argv, " "), out.String())
 	}
 	return out.String(), err
 }

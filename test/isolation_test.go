@@ -262,6 +262,10 @@ func (x *intrusion) try(from *tenantWorld, p probe, foreign string) {
 		said = strings.ReplaceAll(said, value, "") // the caller already knows what it sent
 	}
 	for _, marker := range x.markers {
+		// An error may repeat a part of what was sent, or give it another form, such as the ARN of a queue's URL.
+		if name := marker[strings.LastIndexByte(marker, ':')+1:]; err != nil && len(name) >= 8 && shows(value, name) {
+			continue
+		}
 		if shows(said, marker) {
 			x.Errorf("%s shows %s:\n%.2000s", what, marker, said)
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os/exec"
 	"slices"
 	"strings"
@@ -37,10 +38,25 @@ var networks = func() *atomic.Uint32 {
 	return &n
 }()
 
+// freeNetwork returns a number whose range this host does not use. A test run that was killed leaves its networks behind.
+func freeNetwork(t *testing.T) uint32 {
+	used, err := net.InterfaceAddrs()
+	must(t, err)
+	for range 256 {
+		number := networks.Add(1) % (1 << 16)
+		prefix := fmt.Sprintf("198.18.%d.", number%256)
+		if !slices.ContainsFunc(used, func(a net.Addr) bool { return strings.HasPrefix(a.String(), prefix) }) {
+			return number
+		}
+	}
+	t.Fatal("all ranges of 198.18.0.0/16 are in use on this host")
+	return 0
+}
+
 // newNetwork needs root. Without root the test is skipped, and the end of `make test` reports it.
 func newNetwork(t *testing.T, nodes int) *network {
 	t.Helper()
-	number := networks.Add(1) % (1 << 16)
+	number := freeNetwork(t)
 	w := &network{t: t, id: fmt.Sprintf("hv%04x", number), net: fmt.Sprintf("198.18.%d", number%256), n: nodes}
 	t.Cleanup(w.remove)
 	w.ip("netns add %s", w.sw())

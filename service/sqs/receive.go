@@ -145,7 +145,7 @@ func (s *Service) messageOut(x *fsm.Queue, m incoming, in *sdk.ReceiveMessageInp
 		Body: &m.Body, MD5OfBody: digest([]byte(m.Body)),
 		MessageAttributes: attributesOut(attributes), MD5OfMessageAttributes: attributesDigest(attributes),
 	}
-	//nolint:staticcheck // most clients still send AttributeNames
+	//lint:ignore SA1019 most clients still send AttributeNames
 	if names := append(texts(in.AttributeNames), texts(in.MessageSystemAttributeNames)...); len(names) > 0 {
 		out.Attributes = s.systemAttributes(x, m)
 		maps.DeleteFunc(out.Attributes, func(name, value string) bool { return value == "" || !selects(names, name) })

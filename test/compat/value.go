@@ -173,7 +173,7 @@ func (s scope) value(ref string) (any, error) {
 	for _, part := range parts[1:] {
 		switch x := v.(type) {
 		case map[string]any:
-			v, ok = x[part]
+			v, ok = lookUp(x, part)
 		case []any:
 			i, err := strconv.Atoi(part)
 			if ok = err == nil && i >= 0 && i < len(x); ok {
@@ -228,6 +228,15 @@ func short(v any) string {
 	return string(raw)
 }
 
+// lookUp returns a member by the name that the API's model gives it. The Go SDK capitalizes all names.
+func lookUp(object map[string]any, name string) (any, bool) {
+	v, ok := object[name]
+	if !ok && name != "" {
+		v, ok = object[strings.ToUpper(name[:1])+name[1:]]
+	}
+	return v, ok
+}
+
 func matchMembers(want map[string]any, got any, exact bool) error {
 	object, ok := got.(map[string]any)
 	if !ok {
@@ -235,7 +244,7 @@ func matchMembers(want map[string]any, got any, exact bool) error {
 	}
 	var errs []error
 	for _, name := range sortedKeys(want) {
-		value, there := object[name]
+		value, there := lookUp(object, name)
 		if want[name] == nil && !there {
 			continue
 		}

@@ -147,9 +147,9 @@ async function logGroups(v: Visit) {
 	const LogEvents = ['<b>started</b>', 'ERROR disk'].map((Message) => ({ Timestamp: Date.now(), Message }));
 	await api(v, 'logs/PutLogEvents', { ...stream, LogEvents });
 	await act(v, 'Edit retention', { right: { Retention: '7 days' } });
-	await shows(v, '<b>started</b>');
+	await shows(v, /web-1 <b>started<\/b>/);
 	await act(v, 'Filter events', { wrong: { 'Filter pattern': '{' }, right: { 'Filter pattern': 'ERROR' } });
-	await shows(v, '1 event for ERROR');
+	await shows(v, '1 event for ERROR, newest first.');
 	await act(v, 'Create metric filter', {
 		wrong: { Name: 'errors', Namespace: 'AWS/EC2', 'Metric name': 'Errors' },
 		right: { Namespace: 'Shop' },
