@@ -17,7 +17,7 @@ import (
 
 // sealedOtherwise are fields whose values the seal key of the cluster does not seal, or that are in no record.
 var sealedOtherwise = []string{
-	"Crypt.Key", "Volume.Key", "Snapshot.Key", "SetObjectKey.Old", // with an account's key
+	"Crypt.Key", "Volume.Key", "Snapshot.Key", "SetObjectKey.Old", "MessageContent.Key", // with an account's key
 	"KeyRotation.Other", // no other rotation runs while the seal key is replaced
 	"KeyRotation.Known", // no secret
 }
