@@ -119,6 +119,9 @@ func (s *Service) nodesFor(v *fsm.View, l *launch, where site, want scheduler.Re
 	if len(chosen) < l.min && with.Strategy != fsm.PlaceCluster { // no zone is large enough: rather in several than not at all
 		chosen = scheduler.Place(nodes, used, want, l.max)
 	}
+	if len(chosen) < l.min && where.nic != nil && fsm.InAnyZone(v, where.nic.ID) {
+		chosen = scheduler.Place(servingAll(nodes, zones), used, want, l.max)
+	}
 	if len(chosen) < l.min && want.Reservations.Only {
 		return nil, errReservationFull()
 	}
@@ -197,10 +200,10 @@ func siteOf(v *fsm.View, l *launch) (site, error) {
 // siteOfInterface returns the site of a launch that takes an existing interface.
 func siteOfInterface(v *fsm.View, l *launch) (site, error) {
 	n, ok := fsm.Interfaces.Get(v, fsm.InterfaceID(l.nic))
-	switch {
-	case !ok || n.Account != base.Account(l.caller):
+	switch visible, free := mayLaunchWith(base.Account(l.caller), &n); {
+	case !ok || !visible:
 		return site{}, base.NotFound(l.nic)
-	case n.Instance != "" || n.Manager != "":
+	case !free:
 		return site{}, network.ErrInterfaceInUse(n.ID)
 	}
 	subnet, _ := fsm.Subnets.Get(v, n.Subnet)

@@ -45,7 +45,11 @@ type keyUser struct {
 }
 
 func keyUserOf(c *principal.Caller, dry *bool) *keyUser {
-	return &keyUser{account: base.Account(c), caller: c, dry: aws.ToBool(dry)}
+	u := &keyUser{account: base.Account(c), caller: c, dry: aws.ToBool(dry)}
+	if u.account == fsm.DatabaseAccount {
+		u.caller = nil
+	}
+	return u
 }
 
 // keyUse is an operation of KMS on a key. As an error, it means that nobody has asked yet whether the caller may.
@@ -182,6 +186,9 @@ func (s *Service) mayStart(ctx context.Context, c *principal.Caller, ids []strin
 
 // keyNamed returns the key of KMS that a request names by its id, an alias, or the ARN of either. "" is the account's key ring.
 func (s *Service) keyNamed(v *fsm.View, account fsm.AccountID, name string) (fsm.CustomerKeyID, error) {
+	if tenants, ok := fsm.CustomerKeys.Get(v, fsm.CustomerKeyID(name)); ok && account == fsm.DatabaseAccount {
+		account = tenants.Account
+	}
 	x, ok := s.keyScope(account).Resolve(v, name)
 	if !ok {
 		return "", base.Invalid("The account has no KMS key '%s'. Specify the ID, an alias or the ARN of one of its keys.", name)

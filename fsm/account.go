@@ -172,7 +172,7 @@ func (c *DeleteAccount) Check(v *View) error {
 	if !accounts.Has(v, c.ID) {
 		return Refuse(ErrNotFound, "account", string(c.ID))
 	}
-	if len(Accounts(v, "")) == 1 {
+	if all := tenants(v); len(all) == 1 && all[0].ID == c.ID {
 		return Refuse(ErrDenied, "account", string(c.ID))
 	}
 	if has := holds(v, c.ID, !c.Entities); len(has) > 0 {
@@ -278,9 +278,14 @@ func validIAM(name string, longest int) bool {
 	return name != "" && len(name) <= longest && !strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
+// tenants returns the accounts except that of RDS.
+func tenants(v *View) []Account {
+	return slices.DeleteFunc(Accounts(v, ""), func(a Account) bool { return a.ID == DatabaseAccount })
+}
+
 // FirstAccount returns the account that init created, or "" if there is none yet.
 func FirstAccount(v *View) AccountID {
-	all := Accounts(v, "")
+	all := tenants(v)
 	if len(all) == 0 {
 		return ""
 	}

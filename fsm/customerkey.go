@@ -126,7 +126,8 @@ const ManagedAliasPrefix = "alias/aws/"
 
 // ManagedAliases are the names of the AWS managed key: one for each service that encrypts.
 var ManagedAliases = []string{
-	"alias/aws/ebs", "alias/aws/s3", "alias/aws/secretsmanager", "alias/aws/sns", "alias/aws/sqs", "alias/aws/ssm",
+	"alias/aws/ebs", "alias/aws/rds", "alias/aws/s3", "alias/aws/secretsmanager", "alias/aws/sns", "alias/aws/sqs",
+	"alias/aws/ssm",
 }
 
 // KeyScope is where the names of KMS keys are resolved.

@@ -36,11 +36,23 @@ var messageGolden = []Command{
 func TestGoldenBytesOfTheRecordsOfServicesStay(t *testing.T) {
 	tags, trusted := []Tag{{Key: "k", Value: "v"}}, []Trusted{{ARN: "arn", ID: "AIDA1"}}
 	attributes := map[string]string{"k": "v"}
+	head, shape := DBResource{"db-1", "1", "n", tags, 5}, DBShape{"c", 2, "v", 4, "t", 6, 7, true}
+	config := DBConfig{shape, "a", "d", "u", 5, "arn", "k", "vpc-1", "z", 10, "w"}
+	source := DBSource{"db-1", "n", 3, config}
 	for name, record := range map[string]any{
+		DBInstances.Name: DBInstance{
+			Meta{}, head, config, &shape, &DBOrigin{"s", "b", 3}, "s", "p", "w", 12, true, true, true, []string{"l"}, "ca", "s",
+			"secret", "p", []byte{21}, []byte{22}, "eni-1", "vol-1", "ab-1", 26, 27, "s", "p", true,
+		},
+		DBSnapshots.Name:       DBSnapshot{Meta{}, head, source, "vol-1", true, "snap-1", "s"},
+		DBBackups.Name:         DBBackup{Meta{}, head, source, "b", []byte{8}, 9, 10, "s"},
+		DBSubnetGroups.Name:    DBSubnetGroup{Meta{}, head, "d", "vpc-1", []SubnetID{"subnet-1"}},
+		DBParameterGroups.Name: DBParameterGroup{Meta{}, head, "d", "f", map[string]DBParameter{"p": {"v", true}}},
 		Secrets.Name: Secret{
 			ID: "secret-1", Account: "1", Name: "n", ARN: "arn", Description: "d", KeyName: "k", Tags: tags,
 			Versions: []SecretVersion{{ID: "v", Stages: []string{"s"}, Key: "k", Created: 4, Accessed: 5}},
 			Created:  9, Changed: 10, Accessed: 11, Deletion: 12, Policy: "{}", Trusted: trusted,
+			Owner: "rds", Rotation: &SecretRotation{true, 2, "s", "d", 5, 6, "v"},
 		},
 		SecretValues.Name: SecretValue{Account: "1", Sealed: []byte{2}, Binary: true, KiB: 4},
 		Queues.Name: Queue{

@@ -91,6 +91,9 @@ func QuotaOf(v *View, account AccountID, name string) int64 {
 	if q, ok := quotas.Get(v, Key(string(account), name)); ok {
 		return q.Limit
 	}
+	if account == DatabaseAccount && LevelReached(v, 3) { // the tenants' quotas limit it
+		return NoLimit
+	}
 	q, _ := defaultQuota(name)
 	return q.Limit
 }

@@ -65,6 +65,12 @@ func oneOfEach(w *Writer, account AccountID) {
 	ScalingMessages.Put(w, Key(string(account), "1"), ScalingMessage{Account: account})
 	LogGroups.Put(w, LogGroupKey(account, "g"), LogGroup{ID: "log-group-1", Account: account, Name: "g"})
 	LogPolicies.Put(w, Key(string(account), "", "p"), LogPolicy{Account: account, Name: "p"})
+	head := func(id string) DBResource { return DBResource{ID: id, Account: account, Name: "n"} }
+	DBInstances.Put(w, Key(string(account), "n"), DBInstance{DBResource: head("db-1")})
+	DBSnapshots.Put(w, Key(string(account), "n"), DBSnapshot{DBResource: head("dbsnap-1")})
+	DBBackups.Put(w, Key(string(account), "n"), DBBackup{DBResource: head("ab-1")})
+	DBSubnetGroups.Put(w, Key(string(account), "n"), DBSubnetGroup{DBResource: head("dbsubnets-1")})
+	DBParameterGroups.Put(w, Key(string(account), "n"), DBParameterGroup{DBResource: head("dbparams-1")})
 	Secrets.Put(w, secret.Key(), secret)
 	SecretValues.Put(w, secret.ValueKey("1"), SecretValue{Account: account, KiB: 1})
 	AccountCAs.Put(w, account, AccountCA{Account: account})

@@ -132,6 +132,12 @@ var sealedTables = []sealedTable{
 	sealedIn(&Subscriptions, func(x *Subscription) []SealedValue {
 		return []SealedValue{{Value: &x.Sealed, Context: x.SealContext()}}
 	}),
+	sealedIn(&DBInstances, func(x *DBInstance) []SealedValue {
+		return []SealedValue{{Value: &x.Token, Context: x.TokenContext()}, {Value: &x.Verifier, Context: x.VerifierContext()}}
+	}),
+	sealedIn(&DBBackups, func(x *DBBackup) []SealedValue {
+		return []SealedValue{{Value: &x.Passphrase, Context: x.SealContext()}}
+	}),
 	sealedIn(&CustomerKeys, func(x *CustomerKey) (out []SealedValue) {
 		for i := range x.Versions {
 			out = append(out, SealedValue{Value: &x.Versions[i].Sealed, Context: CustomerKeyContext(x.ID, x.Versions[i].Number)})

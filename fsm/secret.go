@@ -35,6 +35,19 @@ type Secret struct {
 	Deletion    int64           `cbor:"12,keyasint,omitempty"` // end of the recovery window
 	Policy      string          `cbor:"13,keyasint,omitempty"`
 	Trusted     []Trusted       `cbor:"14,keyasint,omitempty"` // the users and roles in Policy
+	Owner       string          `cbor:"15,keyasint,omitempty"` // the service that manages its value: "rds"
+	Rotation    *SecretRotation `cbor:"16,keyasint,omitempty"` // set if it has an Owner
+}
+
+// SecretRotation is the schedule by which a secret's owner changes its value.
+type SecretRotation struct {
+	Enabled   bool   `cbor:"1,keyasint,omitempty"`
+	Days      int64  `cbor:"2,keyasint,omitempty"` // or Schedule
+	Schedule  string `cbor:"3,keyasint,omitempty"`
+	Duration  string `cbor:"4,keyasint,omitempty"` // only reported back
+	Last      int64  `cbor:"5,keyasint,omitempty"`
+	Next      int64  `cbor:"6,keyasint,omitempty"`
+	Requested string `cbor:"7,keyasint,omitempty"` // ID of the version of a rotation that is to begin now
 }
 
 // SecretVersion describes a version of a secret.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"maps"
+	"net"
 	"net/http"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"hive/awsd/api/kmsapi"
 	"hive/awsd/api/logsapi"
 	"hive/awsd/api/rbinapi"
+	"hive/awsd/api/rdsapi"
 	"hive/awsd/api/route53api"
 	"hive/awsd/api/s3api"
 	"hive/awsd/api/s3controlapi"
@@ -59,6 +61,7 @@ import (
 	"hive/service/kms"
 	"hive/service/logs"
 	"hive/service/rbin"
+	"hive/service/rds"
 	"hive/service/route53"
 	"hive/service/secretsmanager"
 	"hive/service/sns"
@@ -99,6 +102,8 @@ type platform struct {
 	acme       *acme.Manager
 	apiURL     func() string
 	mail       func() (sns.MailServer, error)
+	clusterCA  func() []byte
+	dialGuest  func(context.Context, fsm.Instance, int) (net.Conn, error)
 
 	env      service.Env
 	who      *identity
@@ -166,6 +171,11 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 	certificates := acm.New(acm.Config{
 		Env: env, Order: p.acme.Order, Policy: func(v *fsm.View) acm.Policy { return p.tuning(v) },
 	})
+	databases := rds.New(rds.Config{
+		Env: env, EC2: p.compute, Compute: compute.Handlers, S3: p.objects.Handlers(), Secrets: secrets,
+		Certificates: certificates, Delegate: p.who.tokens.Delegate, ClusterCA: p.clusterCA, Dial: p.dialGuest,
+		MayUseKey: p.who.mayUseKey("rds"), WriteLogs: p.notify.logs.Write, PutMetrics: p.points.Put,
+	})
 	all := []Service{
 		p.s3(),
 		Register(iamapi.API(), iamapi.Bind(p.who.users)).WithTags("iam", p.who.users),
@@ -189,6 +199,7 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 		Register(dlmapi.API(), dlmapi.Bind(lifecycle), lifecycle.Controller()).WithTags("dlm", lifecycle),
 		Register(elbapi.API(), elbapi.Bind(balancing), balancing.Controller()).
 			WithTags("elasticloadbalancing", balancing),
+		Register(rdsapi.API(), rdsapi.Bind(databases), databases.Controllers()...).WithTags("rds", databases).WithPages(databases),
 		Register(rbinapi.API(), rbinapi.Bind(bin)).WithTags("rbin", bin),
 		Register(instanceconnectapi.API(), instanceconnectapi.Bind(instanceconnect.New(env))),
 	}
@@ -236,6 +247,7 @@ func (n *Node) awsServices(
 	return platform{
 		zoneServer: n.zoneServer, tuning: n.tuning.At, acme: n.acme,
 		apiURL: func() string { return n.publicURL(cluster.APIPort) }, mail: n.mailServer, router: n.router, blobs: blobs,
+		clusterCA: n.identity.CA, dialGuest: n.guests.tunnels.DialPort,
 		env: service.Env{
 			Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Leads: n.control.IsLeader,
 			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,

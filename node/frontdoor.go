@@ -14,6 +14,7 @@ import (
 	"hive/awsd/auth/idtoken"
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
+	"hive/fsm"
 	"hive/node/cluster"
 	"hive/service/iam/actions"
 )
@@ -47,13 +48,16 @@ func (n *Node) frontDoor(services []awsd.Service, logs protocol.AccessLog) *awsd
 }
 
 // asRoot serves unsigned AWS requests below /aws/SERVICE/. Clients of the admin socket act as the root user of the
-// cluster's first account.
+// cluster's first account, and below /v1/rds/aws/SERVICE/ as that of the account of RDS.
 func asRoot(front *awsd.Server, root func(context.Context) (principal.Caller, error)) http.Handler {
+	rds := func(context.Context) (principal.Caller, error) {
+		return *principal.RootOf(string(fsm.DatabaseAccount), front.Region), nil
+	}
 	mux := http.NewServeMux()
 	for _, s := range front.Services {
 		name := s.API.Service.Name
-		prefix := "/aws/" + name
-		mux.Handle(prefix+"/", http.StripPrefix(prefix, front.ServeAs(name, root)))
+		mux.Handle("/aws/"+name+"/", http.StripPrefix("/aws/"+name, front.ServeAs(name, root)))
+		mux.Handle("/v1/rds/aws/"+name+"/", http.StripPrefix("/v1/rds/aws/"+name, front.ServeAs(name, rds)))
 	}
 	return mux
 }

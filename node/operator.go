@@ -50,6 +50,7 @@ func (d *daemon) serveAdmin(ctx context.Context) error {
 			"GET /v1/events":                 &d.events,
 			"POST /v1/console":               http.HandlerFunc(d.serveConsoleLink),
 			"/aws/{service}/":                &d.awsAsRoot,
+			"/v1/rds/aws/{service}/":         &d.awsAsRoot,
 			"GET /v1/backup/lost":            http.HandlerFunc(d.backups.ServeLostBlobs),
 			"POST /v1/backup/blobs":          http.HandlerFunc(d.backups.ServePutBlob),
 			"GET /v1/backup/files":           http.HandlerFunc(d.backups.ServeFiles),

@@ -47,6 +47,8 @@ var taggable = map[string][2]string{
 	"iam:instance-profile":               {"TagInstanceProfile", "UntagInstanceProfile"},
 	"kms:key":                            {"TagResource", "UntagResource"},
 	"rbin:rule":                          {"TagResource", "UntagResource"},
+	"rds:pg":                             {"AddTagsToResource", "RemoveTagsFromResource"},
+	"rds:subgrp":                         {"AddTagsToResource", "RemoveTagsFromResource"},
 	"route53:healthcheck":                {"ChangeTagsForResource", "ChangeTagsForResource"},
 	"route53:hostedzone":                 {"ChangeTagsForResource", "ChangeTagsForResource"},
 	"s3:accesspoint":                     {"TagResource", "UntagResource"},
@@ -63,6 +65,8 @@ func TestNoKindIsMissingFromTheTaggingAPI(t *testing.T) {
 	covered := map[string]bool{
 		"tag": true, "autoscaling:launchconfiguration": true, "sns:subscription": true, // these have no tags
 		"sns:topic": true, "sqs:queue": true, // their ARNs have no type
+		"rds:dbsubnetgroup": true, "rds:dbparametergroup": true, // their ARNs have other types
+		"rds:dbinstance": true, "rds:dbsnapshot": true, "rds:dbbackup": true, // they need guests, and share the groups' code
 	}
 	for kind := range taggable {
 		service, _, _ := strings.Cut(kind, ":")

@@ -45,6 +45,7 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 	l.uefi = l.importImage(t, l.Nodes[0], guest.Tiny(t), "tiny", "uefi")
 	_, err := hive(t, "network", "pool", "add", consolePool, "--hive-dir", l.Nodes[0].Dir)
 	must(t, err)
+	must(t, l.Nodes[0].OfferBlankEngine(soon(t)))
 	c := l.Cluster
 	browser, err := command(t, nil, "../node/console/browser.sh")
 	must(t, err)

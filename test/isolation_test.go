@@ -44,6 +44,7 @@ var foreignCodes = map[string]*regexp.Regexp{
 	"acm":            regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
 	"secretsmanager": regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
 	"logs":           regexp.MustCompile(`^(AccessDeniedException|ResourceNotFoundException)$`),
+	"rds":            regexp.MustCompile(`^(AccessDenied|InvalidSubnet|DB(Instance|InstanceAutomatedBackup|SubnetGroup|ParameterGroup)NotFound(Fault)?)$`),
 	"sns":            regexp.MustCompile(`^(AuthorizationError|NotFound|ResourceNotFound)$`),
 	"sqs":            regexp.MustCompile(`^(AccessDenied|AWS.SimpleQueueService.NonExistentQueue|ResourceNotFoundException)$`),
 	"kms":            regexp.MustCompile(`^(NotFoundException|AccessDeniedException)$`),
@@ -144,6 +145,7 @@ func isolated(t *testing.T, c *rig.Cluster) {
 		}
 	}
 	must(t, second(hive(t, "network", "pool", "add", "198.51.100.1-99", "--hive-dir", c.Nodes[0].Dir)))
+	must(t, c.Nodes[0].OfferBlankEngine(soon(t)))
 	g.Go(furnished("alpha", &a))
 	g.Go(furnished("omega", &b))
 	defer func() {

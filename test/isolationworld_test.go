@@ -38,6 +38,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/rbin"
+	"github.com/aws/aws-sdk-go-v2/service/rds"
 	"github.com/aws/aws-sdk-go-v2/service/resourcegroupstaggingapi"
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -80,6 +81,7 @@ func sdkClients(n *rig.Node, k key) map[string]any {
 		"dlm":                  dlm.New(dlm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"secretsmanager":       secretsmanager.New(secretsmanager.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"logs":                 cloudwatchlogs.New(cloudwatchlogs.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
+		"rds":                  rds.New(rds.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"sns":                  sns.New(sns.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"sqs":                  sqs.New(sqs.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
 		"acm":                  acm.New(acm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
@@ -196,7 +198,7 @@ type step struct{ service, op, input, keep string }
 // tenantOf creates one resource of every kind in an account.
 func tenantOf(ctx context.Context, nodes []*rig.Node, k key, account, name string, shared map[string]string) (*tenantWorld, error) {
 	w := &tenantWorld{who: "root of " + name, clients: sdkClients(nodes[0], k), shared: shared, has: map[string]string{"Account": account, "Password": "Correct-Horse-9-" + name}}
-	for _, kind := range []string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "Parameter", "LastParameter", "Secret", "QueueName", "DeadName", "TopicName", "LogGroup", "KeyAlias", "Alarm", "ScalingGroup", "Balancer", "Targets"} {
+	for _, kind := range []string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "Parameter", "LastParameter", "Secret", "QueueName", "DeadName", "TopicName", "LogGroup", "Database", "DBSubnets", "DBParameters", "KeyAlias", "Alarm", "ScalingGroup", "Balancer", "Targets"} {
 		w.has[kind] = "isolated-" + strings.ToLower(kind) + "-" + name
 	}
 	w.has["Source"] = w.has["Bucket"]
@@ -486,6 +488,11 @@ var networkSteps = []step{
 	{"logs", "CreateLogGroup", `{"LogGroupName":"$LogGroup"}`, ""},
 	{"logs", "CreateLogStream", `{"LogGroupName":"$LogGroup","LogStreamName":"s"}`, ""},
 	{"logs", "DescribeLogGroups", `{}`, "LogArn=LogGroups.0.LogGroupArn"},
+	{"rds", "CreateDBSubnetGroup", `{"DBSubnetGroupName":"$DBSubnets","DBSubnetGroupDescription":"d","SubnetIds":["$Subnet"]}`, ""},
+	{"rds", "CreateDBParameterGroup", `{"DBParameterGroupName":"$DBParameters","DBParameterGroupFamily":"postgres17","Description":"d"}`, ""},
+	{"rds", "CreateDBInstance", `{"DBInstanceIdentifier":"$Database","Engine":"postgres","DBInstanceClass":"db.t3.nano","AllocatedStorage":5,"MasterUsername":"u","MasterUserPassword":"a-password","DBSubnetGroupName":"$DBSubnets"}`,
+		"DatabaseArn=DBInstance.DBInstanceArn DatabaseID=DBInstance.DbiResourceId"},
+	{"rds", "DescribeDBInstanceAutomatedBackups", `{}`, "DBBackup=DBInstanceAutomatedBackups.0.DBInstanceAutomatedBackupsArn"},
 	{"sns", "CreateTopic", `{"Name":"$TopicName"}`, "Topic=TopicArn"},
 	{"sns", "Subscribe", `{"TopicArn":"$Topic","Protocol":"sqs","Endpoint":"$DeadArn"}`, "Subscription=SubscriptionArn"},
 	{"acm", "ImportCertificate", `{"Certificate":"$pemblob","PrivateKey":"$pemkeyblob"}`, "AcmArn=CertificateArn"},

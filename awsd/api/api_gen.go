@@ -22,6 +22,7 @@ func All() []Info {
 		{"kms", "kms", "awsJson1_1"},
 		{"logs", "logs", "awsJson1_1"},
 		{"rbin", "rbin", "restJson1"},
+		{"rds", "rds", "awsQuery"},
 		{"route53", "route53", "restXmlPaths"},
 		{"s3", "s3", "restXml"},
 		{"s3control", "s3", "restXmlPaths"},

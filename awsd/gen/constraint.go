@@ -36,6 +36,8 @@ var rewritten = map[string]string{
 	// no label begins with a hyphen
 	`(\*\.)?(((?!-)[A-Za-z0-9-]{0,62}[A-Za-z0-9])\.)+((?!-)[A-Za-z0-9-]{1,62}[A-Za-z0-9])`: `(\*\.)?` +
 		`([A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?\.)+[A-Za-z0-9][A-Za-z0-9-]{0,61}[A-Za-z0-9]`,
+	// names of option groups, which Hive does not have
+	`[A-Za-z](?!.*--)[0-9A-Za-z-]*[^-]|^default(?!.*--)(?!.*\.\.)[0-9A-Za-z-.]*[^-]`: `[A-Za-z][0-9A-Za-z.-]*[^-]`,
 	// every character
 	`[\p{all}]*`: `[\x{0}-\x{10FFFF}]*`,
 	// RE2 counts to 1000 at most; Hive's page tokens are checked when they are opened

@@ -22,7 +22,7 @@ func (t *table) notes(op operation) []string {
 	in, out := t.sdk.structs[op.name+"Input"], t.sdk.structs[op.name+"Output"]
 	var notes []string
 	pairs := pageTokens
-	if t.service.protocol == "awsQuery" {
+	if t.service.protocol == "awsQuery" && op.name != "DownloadDBLogFilePortion" { // whose clients start with "0"
 		pairs = append(slices.Clone(pairs), pageMarker)
 	}
 	for _, p := range pairs {

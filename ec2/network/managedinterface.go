@@ -38,6 +38,8 @@ func (r interfaceRow) requester() *string {
 		return nil
 	case strings.HasPrefix(r.Manager, "elb-"):
 		return aws.String("amazon-elb")
+	case r.OfDatabase():
+		return aws.String("amazon-rds")
 	}
 	return aws.String("amazon-aws")
 }
@@ -76,7 +78,7 @@ func inUseByManager(d *fsm.Draft, x fsm.Address) error {
 func (s *Service) PutManaged(d *fsm.Draft, c *principal.Caller, nics []fsm.Interface, allocations []string) error {
 	var lent []fsm.Address
 	for i, asked := range nics {
-		n, err := s.managedInterface(d, c, asked)
+		n, err := s.ManagedInterface(d, c, asked)
 		if err != nil {
 			return err
 		}
@@ -106,8 +108,8 @@ func (s *Service) PutManaged(d *fsm.Draft, c *principal.Caller, nics []fsm.Inter
 	return nil
 }
 
-// managedInterface completes an interface of PutManaged with its private addresses.
-func (s *Service) managedInterface(d *fsm.Draft, c *principal.Caller, asked fsm.Interface) (fsm.Interface, error) {
+// ManagedInterface completes an interface of PutManaged with its ID and its private addresses.
+func (s *Service) ManagedInterface(d *fsm.Draft, c *principal.Caller, asked fsm.Interface) (fsm.Interface, error) {
 	six := AskedSix{Addresses: asked.Six, Count: aws.Int32(0)}
 	if slices.Contains(asked.Six, "") {
 		six = AskedSix{Count: aws.Int32(1)}

@@ -58,7 +58,8 @@ func (c Cluster) All(v *fsm.View) []Node {
 // virtual zone can, until it has moved there: otherwise the zone's first node would take away its failover targets.
 func (c Cluster) mayLeaveZone(v *fsm.View, i fsm.Instance) bool {
 	host, ok := fsm.Members.Get(v, i.Node)
-	return c.OtherZones() || ok && host.Zone != i.Zone && slices.Contains(fsm.ConfiguredZones(v), i.Zone)
+	return c.OtherZones() || fsm.InAnyZone(v, i.Interface) ||
+		ok && host.Zone != i.Zone && slices.Contains(fsm.ConfiguredZones(v), i.Zone)
 }
 
 // Members returns the members that are not recorded as absent.

@@ -4,6 +4,7 @@ package awscall
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -41,6 +42,8 @@ type Config struct {
 	Process   string // a profile's credential_process, which is used if there is no AccessKey
 	CAFile    string // PEM; "" means the host's trusted CAs
 	Socket    string // of a node's daemon; requests are unsigned and have the root user's rights
+	// SocketPath selects whose root user that is. The default, "/aws", is the first account's.
+	SocketPath string
 }
 
 // Error is an answer with an error status.
@@ -79,7 +82,7 @@ func New(cfg Config) (*Client, error) {
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", cfg.Socket)
 		}
-		cfg.Endpoint, cfg.Region = "http://node/aws", "local" // the SDK requires a region
+		cfg.Endpoint, cfg.Region = "http://node"+cmp.Or(cfg.SocketPath, "/aws"), "local" // the SDK requires a region
 	}
 	if u, err := url.Parse(cfg.Endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("the endpoint %q is not an http or https URL", cfg.Endpoint)

@@ -70,7 +70,7 @@ func (r DNSRoute) Size() int {
 func DNSRouteTables() []fsm.AnyTable {
 	return []fsm.AnyTable{
 		fsm.RecordSets, fsm.DNSHealthChecks, fsm.LoadBalancers, fsm.TargetGroups, fsm.TargetHealths, fsm.Endpoints,
-		fsm.Interfaces, fsm.Addresses, fsm.Instances,
+		fsm.Interfaces, fsm.Addresses, fsm.Instances, fsm.DBInstances,
 	}
 }
 
@@ -165,7 +165,8 @@ func (r *routeReader) recordSet(set fsm.RecordSet, depth int) (out DNSRoute) {
 }
 
 func mayNameBalancer(set fsm.RecordSet) bool {
-	return set.Type == "CNAME" && len(set.Values) > 0 && strings.Contains(strings.ToLower(set.Values[0]), ".elb.")
+	return set.Type == "CNAME" && len(set.Values) > 0 &&
+		(strings.Contains(strings.ToLower(set.Values[0]), ".elb.") || mayNameDatabase(set.Values[0]))
 }
 
 // target returns the route to a load balancer or endpoint. A deleted one is unhealthy and has no addresses.
@@ -194,14 +195,14 @@ func privateAddressesOf(n fsm.Interface) []netip.Addr {
 	return parseAddresses(append([]string{n.Address}, n.Six...)...)
 }
 
-// BalancerAnswer resolves the name of a load balancer that is internet-facing or the account's own. For other names it
-// returns the zero value.
+// BalancerAnswer resolves the name of a load balancer or DB instance that is public or the account's own. For other
+// names it returns the zero value.
 func BalancerAnswer(v *fsm.View, account fsm.AccountID, name string) DNSAnswer {
 	cluster, _ := fsm.TheCluster(v)
 	if b, ok := fsm.BalancerByDNSName(v, cluster.Region, name); ok && (!b.Internal || b.Account == account) {
 		return balancerAnswer(v, b)
 	}
-	return DNSAnswer{}
+	return databaseAnswer(v, account, cluster.Region, name)
 }
 
 func balancerAnswer(v *fsm.View, b fsm.LoadBalancer) DNSAnswer {

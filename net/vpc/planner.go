@@ -32,6 +32,7 @@ type Isolator func(x fsm.VPC, compute func()) bool
 var vpcTables = []fsm.AnyTable{
 	fsm.Subnets, fsm.SecurityGroups, fsm.Interfaces, fsm.RouteTables, fsm.NetworkACLs, fsm.InternetGateways, fsm.EgressGateways, fsm.NATGateways,
 	fsm.Peerings, fsm.Endpoints, fsm.LoadBalancers, fsm.TargetGroups, fsm.TargetHealths, fsm.BalancerPlacements,
+	fsm.DBInstances,
 }
 
 // freshTables are read completely each time. A change of them concerns the spaces, but not the facts of VPCs.

@@ -268,7 +268,7 @@ func read(v *fsm.View, node fsm.NodeID, underlay map[fsm.NodeID]Underlay, kept m
 	for _, p := range fsm.BalancerPlacements.By(v, fsm.ByNode, string(node)) {
 		f.add(v, p.VPC)
 	}
-	f.publicNames = f.readPublicNames(v)
+	f.publicNames = append(f.readPublicNames(v), f.readPublicDatabases(v)...)
 	for _, x := range maps.Clone(f.vpcs) {
 		f.readPeers(v, x)
 		for _, c := range x.peerings {

@@ -52,6 +52,9 @@ type Objects interface {
 // each step.
 func (o *Operator) DeleteAccount(ctx context.Context, account string, force bool, say func(admin.Progress)) error {
 	a, err := o.account(ctx, account)
+	if err == nil {
+		err = o.checkDeletable(a.ID)
+	}
 	if err != nil {
 		return err
 	}
@@ -100,6 +103,7 @@ func (o *Operator) tearDown(ctx context.Context, a fsm.Account, say func(string)
 		compute: compute, objects: objects, say: say,
 	}
 	steps := t.steps()
+	steps[fsm.DBInstances.Is.Type] = func(ctx context.Context) error { return o.dropDatabases(ctx, a.ID, say) }
 	for _, kind := range fsm.Resources() {
 		step, ok := steps[kind.Type]
 		if !ok {

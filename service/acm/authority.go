@@ -1,6 +1,7 @@
 package acm
 
 import (
+	"context"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -30,9 +31,18 @@ var keyGenerators = map[types.KeyAlgorithm]func() (crypto.Signer, error){
 	"EC_secp384r1":  func() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P384(), rand.Reader) },
 }
 
+// Certify returns a server certificate of an account's CA for a key that another service keeps, as sign does.
+func (s *Service) Certify(ctx context.Context, account fsm.AccountID, name string, key crypto.PublicKey) (chain string, err error) {
+	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
+		chain, err = s.sign(d, account, []string{name}, key)
+		return err
+	})
+	return chain, err
+}
+
 // sign returns a certificate of the account's CA, followed by that CA, in PEM. The decision creates a missing CA.
-func (s *Service) sign(d *fsm.Draft, x *fsm.Certificate, key crypto.Signer) (string, error) {
-	ca, err := s.authority(d, x.Account)
+func (s *Service) sign(d *fsm.Draft, account fsm.AccountID, names []string, key crypto.PublicKey) (string, error) {
+	ca, err := s.authority(d, account)
 	if err != nil {
 		return "", err
 	}
@@ -46,17 +56,25 @@ func (s *Service) sign(d *fsm.Draft, x *fsm.Certificate, key crypto.Signer) (str
 	}
 	start := s.cfg.Clock().Add(-backdate)
 	template := &x509.Certificate{
-		DNSNames: dnsNames(x), NotBefore: start, NotAfter: start.Add(certificateLife), BasicConstraintsValid: true,
+		DNSNames: names, NotBefore: start, NotAfter: start.Add(certificateLife), BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	if name := template.DNSNames[0]; len(name) <= maxCommonName {
 		template.Subject.CommonName = name
 	}
-	if _, ok := key.(*rsa.PrivateKey); ok {
+	if _, ok := key.(*rsa.PublicKey); ok {
 		template.KeyUsage |= x509.KeyUsageKeyEncipherment
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), parentKey)
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, key, parentKey)
 	return pki.Encode(der) + pki.Encode(ca.Certificate), err
+}
+
+// CreateAuthority creates an account's CA, unless it exists.
+func (s *Service) CreateAuthority(ctx context.Context, account fsm.AccountID) error {
+	return s.steps.Change(ctx, func(d *fsm.Draft) error {
+		_, err := s.authority(d, account)
+		return err
+	})
 }
 
 func (s *Service) authority(d *fsm.Draft, account fsm.AccountID) (fsm.AccountCA, error) {

@@ -140,7 +140,7 @@ func (s *Service) advance(ctx context.Context, id fsm.CertificateID) error {
 		return s.order(ctx, ready, key)
 	}
 	return s.whenReady(ctx, id, func(d *fsm.Draft, x *fsm.Certificate) error {
-		chain, err := s.sign(d, x, key)
+		chain, err := s.sign(d, x.Account, dnsNames(x), key.Public())
 		if err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ var secret = map[string]bool{
 	"authenticationcode1": true, "authenticationcode2": true, "tokencode": true, "webidentitytoken": true,
 	"samlassertion": true, "assertionencryptionkey": true, "serversidecustomerkey": true, "ssecustomerkey": true,
 	"copysourcessecustomerkey": true, "encodedmessage": true, "clientsecret": true, "addprivatekey": true, "servicepassword": true, "servicecredentialsecret": true,
-	"secretstring": true, "rotationtoken": true, "token": true,
+	"secretstring": true, "rotationtoken": true, "token": true, "masteruserpassword": true, "tdecredentialpassword": true,
 }
 
 const hidden = "HIDDEN_DUE_TO_SECURITY_REASONS"

@@ -48,7 +48,9 @@ func (s *Service) deleteNow(ctx context.Context, c *principal.Caller, id string)
 		out.Name = &id
 	}
 	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		if x, ok := fsm.FindSecret(d.View(), fsm.AccountID(c.Account), id); ok {
+		if x, ok := fsm.FindSecret(d.View(), fsm.AccountID(c.Account), id); x.Owner != "" {
+			return errOwned
+		} else if ok {
 			out.ARN, out.Name = &x.ARN, &x.Name
 			fsm.Secrets.Remove(d, x.Key())
 		}
@@ -70,6 +72,9 @@ func (s *Service) setDeletion(ctx context.Context, c *principal.Caller, id strin
 	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if x, err = find(d.View(), c, id); err != nil || (x.Deletion == 0) == (at == 0) {
 			return err
+		}
+		if x.Owner != "" {
+			return errOwned
 		}
 		x.Deletion, x.Changed = at, s.now()
 		fsm.Secrets.Save(d, x.Key(), x)

@@ -72,10 +72,12 @@ func (f filter) attributes(x *fsm.Secret) []string {
 		return keys
 	case types.FilterNameStringTypeTagValue:
 		return values
+	case types.FilterNameStringTypeOwningService:
+		return strings.Fields(x.Owner)
 	case types.FilterNameStringTypeAll:
 		return slices.Concat([]string{x.Name, x.Description}, keys, values)
 	}
-	return nil // no secret has a primary region or an owning service
+	return nil // no secret has a primary region
 }
 
 // terms returns the units in which the filter compares texts, sorted.

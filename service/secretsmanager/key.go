@@ -39,11 +39,12 @@ type crypter struct {
 	*Service
 	caller  *principal.Caller
 	decided map[keyUse]bool
+	trusted bool // it needs no permission
 }
 
 // withKeys runs fn, and repeats it whenever it has asked for a permission that was not decided yet.
 func (s *Service) withKeys(ctx context.Context, c *principal.Caller, fn func(*crypter) error) error {
-	k := &crypter{s, c, map[keyUse]bool{}}
+	k := &crypter{Service: s, caller: c, decided: map[keyUse]bool{}}
 	for {
 		var asked keyUse
 		err := fn(k)
@@ -70,6 +71,9 @@ func (s *Service) keyScope(owner fsm.AccountID) fsm.KeyScope {
 func (k *crypter) scope() fsm.KeyScope { return k.keyScope(fsm.AccountID(k.caller.Account)) }
 
 func (k *crypter) permit(v *fsm.View, x *fsm.Secret, version *fsm.SecretVersion, operations ...string) error {
+	if k.trusted {
+		return nil
+	}
 	for _, op := range operations {
 		use := keyUse{op, version.Key, x.ARN, version.ID}
 		if may, decided := k.decided[use]; !decided {

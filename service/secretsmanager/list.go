@@ -75,7 +75,7 @@ func entryOf(x *fsm.Secret) types.SecretListEntry {
 		LastAccessedDate: operation.Time(x.Accessed), DeletedDate: operation.Time(x.Deletion),
 		SecretVersionsToStages: stagesOf(x),
 	}
-	if len(x.Tags) > 0 {
+	if describeRotation(x, &e); len(x.Tags) > 0 {
 		e.Tags = tagsOut(x.Tags)
 	}
 	return e

@@ -108,7 +108,7 @@ func (s *Service) UpdateSecret(
 	}
 	var out fsm.Secret
 	err = s.withKeys(ctx, c, func(k *crypter) (err error) {
-		out, err = s.update(ctx, c, *in.SecretId, func(d *fsm.Draft, x *fsm.Secret) error {
+		out, err = s.updateValue(ctx, c, *in.SecretId, func(d *fsm.Draft, x *fsm.Secret) error {
 			if in.Description != nil {
 				x.Description = *in.Description
 			}
@@ -169,7 +169,9 @@ func (s *Service) DescribeSecret(
 	return &sdk.DescribeSecretOutput{
 		ARN: e.ARN, Name: e.Name, Description: e.Description, KmsKeyId: e.KmsKeyId, Tags: e.Tags,
 		CreatedDate: e.CreatedDate, LastChangedDate: e.LastChangedDate, LastAccessedDate: e.LastAccessedDate,
-		DeletedDate: e.DeletedDate, VersionIdsToStages: e.SecretVersionsToStages,
+		DeletedDate: e.DeletedDate, VersionIdsToStages: e.SecretVersionsToStages, OwningService: e.OwningService,
+		RotationEnabled: e.RotationEnabled, RotationRules: e.RotationRules, LastRotatedDate: e.LastRotatedDate,
+		NextRotationDate: e.NextRotationDate,
 	}, err
 }
 

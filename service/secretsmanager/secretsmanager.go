@@ -106,3 +106,15 @@ func (s *Service) update(
 	})
 	return x, err
 }
+
+// updateValue is update for what only its owner may do to a managed secret.
+func (s *Service) updateValue(
+	ctx context.Context, c *principal.Caller, id string, change func(*fsm.Draft, *fsm.Secret) error,
+) (fsm.Secret, error) {
+	return s.update(ctx, c, id, func(d *fsm.Draft, x *fsm.Secret) error {
+		if x.Owner != "" {
+			return errOwned
+		}
+		return change(d, x)
+	})
+}

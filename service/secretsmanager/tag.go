@@ -2,6 +2,8 @@ package secretsmanager
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/secretsmanager"
@@ -39,6 +41,9 @@ func (s *Service) UntagResource(
 
 func (s *Service) retagging(change operation.TagChange) func(*fsm.Draft, *fsm.Secret) error {
 	return func(_ *fsm.Draft, x *fsm.Secret) (err error) {
+		if slices.ContainsFunc(change.Remove, func(key string) bool { return strings.HasPrefix(key, "aws:") }) {
+			return invalid("Tag keys starting with 'aws:' are reserved for internal use")
+		}
 		x.Tags, err = s.steps.Retag(x.Tags, change)
 		return err
 	}

@@ -89,7 +89,7 @@ func (s *Service) PutSecretValue(
 	}
 	var x fsm.Secret
 	err = s.withKeys(ctx, c, func(k *crypter) (err error) {
-		x, err = s.update(ctx, c, *in.SecretId, func(d *fsm.Draft, x *fsm.Secret) error {
+		x, err = s.updateValue(ctx, c, *in.SecretId, func(d *fsm.Draft, x *fsm.Secret) error {
 			return k.addVersion(d, x, next, in.VersionStages)
 		})
 		return err
@@ -187,7 +187,7 @@ func (s *Service) UpdateSecretVersionStage(
 	if in.MoveToVersionId == nil && in.RemoveFromVersionId == nil {
 		return nil, invalid("You must provide MoveToVersionId, RemoveFromVersionId or both.")
 	}
-	x, err := s.update(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *fsm.Secret) error {
+	x, err := s.updateValue(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *fsm.Secret) error {
 		stage, from, to := *in.VersionStage, x.Staged(*in.VersionStage), x.Version(aws.ToString(in.MoveToVersionId))
 		switch {
 		case in.MoveToVersionId != nil && to == nil:

@@ -178,6 +178,10 @@ func (s service) row(op *protocol.Operation) string {
 
 // listFilters writes the filters of the operations with a handler.
 func (s service) listFilters(w *strings.Builder, ops []*protocol.Operation) {
+	// RDS does not filter with operation.List, so its handlers cannot be asked. Its manual page names the filters.
+	if s.API.Service.Name == "rds" {
+		return
+	}
 	head := "\n### Filters\n\n"
 	for _, op := range ops {
 		if all := operation.FilterNames(context.Background(), op, s.Handlers[op.Name]); len(all) > 0 {

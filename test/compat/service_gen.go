@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/rbin"
+	"github.com/aws/aws-sdk-go-v2/service/rds"
 	"github.com/aws/aws-sdk-go-v2/service/resourcegroupstaggingapi"
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -86,6 +87,10 @@ var services = sync.OnceValue(func() map[string]service {
 		"rbin": {
 			title: "Recycle Bin", name: "rbin",
 			sdk: sdkOf(rbin.NewFromConfig),
+		},
+		"rds": {
+			title: "RDS", name: "rds",
+			sdk: sdkOf(rds.NewFromConfig),
 		},
 		"route53": {
 			title: "Route 53", name: "route53",

@@ -63,6 +63,7 @@ func newCluster(t *testing.T) *cluster {
 	if out, err := pool.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", pool, err, out)
 	}
+	must(t, c.Nodes[0].OfferBlankEngine(ctx))
 	c.oidc, err = rsa.GenerateKey(rand.Reader, 2048)
 	must(t, err)
 	c.saml, err = samltest.New("https://idp.example/metadata", time.Now())

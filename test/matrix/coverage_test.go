@@ -24,6 +24,18 @@ var expectedErrors = map[string]string{
 	"kms ImportKeyMaterial": "InvalidCiphertextException",
 	// A scenario has no endpoint that could get the token. The tests of package sns confirm.
 	"sns ConfirmSubscription": "InvalidParameter",
+	// These need a running PostgreSQL. The tests of package rds and the long tests call them.
+	"rds RebootDBInstance":                "InvalidDBInstanceState",
+	"rds StopDBInstance":                  "InvalidDBInstanceState",
+	"rds StartDBInstance":                 "InvalidDBInstanceState",
+	"rds CreateDBSnapshot":                "InvalidDBInstanceState",
+	"rds DescribeDBSnapshotAttributes":    "DBSnapshotNotFound",
+	"rds RestoreDBInstanceFromDBSnapshot": "DBSnapshotNotFound",
+	"rds DeleteDBSnapshot":                "DBSnapshotNotFound",
+	"rds DescribeDBLogFiles":              "DBInstanceNotFound",
+	"rds DownloadDBLogFilePortion":        "DBInstanceNotFound",
+	"rds RestoreDBInstanceToPointInTime":  "InvalidRestoreFault",
+	"rds DeleteDBInstanceAutomatedBackup": "InvalidDBInstanceAutomatedBackupState",
 	// Hive has no metadata tables.
 	"s3 GetBucketMetadataConfiguration":      "MetadataConfigurationNotFound",
 	"s3 GetBucketMetadataTableConfiguration": "MetadataConfigurationNotFound",

@@ -59,13 +59,15 @@ func entryKind(number int) (write, check entryFunc) {
 		return createSecret, checkSecret
 	case number%11 == 0 && number < 10_000: // stays below the quota of queues
 		return createMessage, checkMessage
+	case number%53 == 0 && number < 2_500: // and of parameter groups
+		return createParameterGroup, checkParameterGroup
 	case number%7 == 0:
 		return createLogEvent, checkLogEvent
 	}
 	return putObject, checkObject
 }
 
-// ledger writes numbered objects, secrets, messages and log events, each once, and remembers which were acknowledged.
+// ledger writes numbered objects and resources of other services, each once, and remembers which were acknowledged.
 type ledger struct {
 	next atomic.Int64
 

@@ -132,6 +132,7 @@ case $target in
     test/scripts/conda.sh opentofu opentofu=1.11 terraform-provider-aws=6.46
     ;;
   clients)
+    need 'command -v mmdebstrap' mmdebstrap # the image of RDS
     need 'command -v slapd' slapd # tests start their own; its service is not used
     need 'command -v etcd' etcd-server # likewise
     need 'command -v s3fs' s3fs

@@ -59,6 +59,11 @@ func Bind(svc any) protocol.Handlers {
 		protocol.Bind(h, "BatchGetSecretValue", s.BatchGetSecretValue)
 	}
 	if s, ok := svc.(interface {
+		CancelRotateSecret(context.Context, *principal.Caller, *secretsmanager.CancelRotateSecretInput) (*secretsmanager.CancelRotateSecretOutput, error)
+	}); ok {
+		protocol.Bind(h, "CancelRotateSecret", s.CancelRotateSecret)
+	}
+	if s, ok := svc.(interface {
 		CreateSecret(context.Context, *principal.Caller, *secretsmanager.CreateSecretInput) (*secretsmanager.CreateSecretOutput, error)
 	}); ok {
 		protocol.Bind(h, "CreateSecret", s.CreateSecret)
@@ -117,6 +122,11 @@ func Bind(svc any) protocol.Handlers {
 		RestoreSecret(context.Context, *principal.Caller, *secretsmanager.RestoreSecretInput) (*secretsmanager.RestoreSecretOutput, error)
 	}); ok {
 		protocol.Bind(h, "RestoreSecret", s.RestoreSecret)
+	}
+	if s, ok := svc.(interface {
+		RotateSecret(context.Context, *principal.Caller, *secretsmanager.RotateSecretInput) (*secretsmanager.RotateSecretOutput, error)
+	}); ok {
+		protocol.Bind(h, "RotateSecret", s.RotateSecret)
 	}
 	if s, ok := svc.(interface {
 		TagResource(context.Context, *principal.Caller, *secretsmanager.TagResourceInput) (*secretsmanager.TagResourceOutput, error)

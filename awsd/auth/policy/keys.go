@@ -149,7 +149,11 @@ ssm:Overwrite ssm:Policies ssm:Recursive
 
 secretsmanager:BlockPublicPolicy secretsmanager:Description secretsmanager:ForceDeleteWithoutRecovery
 secretsmanager:KmsKeyArn secretsmanager:KmsKeyId secretsmanager:Name secretsmanager:RecoveryWindowInDays
-secretsmanager:SecretId secretsmanager:VersionId secretsmanager:VersionStage
+secretsmanager:SecretId secretsmanager:VersionId secretsmanager:VersionStage secretsmanager:ModifyRotationRules
+secretsmanager:RotateImmediately
+
+rds:BackupTarget rds:DatabaseClass rds:DatabaseEngine rds:DatabaseName rds:ManageMasterUserPassword rds:MultiAz
+rds:Piops rds:PubliclyAccessible rds:StorageEncrypted rds:StorageSize rds:TagsFromRequest rds:Vpc
 
 kms:BypassPolicyLockoutSafetyCheck kms:CustomerMasterKeySpec kms:CustomerMasterKeyUsage kms:EncryptionAlgorithm
 kms:EncryptionContextKeys kms:KeyOrigin kms:KeySpec kms:KeyUsage kms:MultiRegion kms:ReEncryptOnSameKey
@@ -231,6 +235,7 @@ var tagKeys = []string{
 	"aws:principaltag/", "aws:requesttag/", "aws:resourcetag/", "ec2:resourcetag/", "iam:resourcetag/", "ec2:attribute/",
 	objectTag, "s3:requestobjecttag/", "s3:buckettag/", "sts:requestcontext/", "ssm:resourcetag/", "autoscaling:resourcetag/",
 	"elasticloadbalancing:resourcetag/", "s3:accesspointtag/", "kms:encryptioncontext:", "secretsmanager:resourcetag/",
+	"rds:db-tag/", "rds:pg-tag/", "rds:req-tag/", "rds:snapshot-tag/", "rds:subgrp-tag/",
 }
 
 // objectTag is the prefix of the keys of an object's tags.

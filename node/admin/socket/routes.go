@@ -236,6 +236,7 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 			return d.ChangeSettings(r.Context(), in.Values)
 		}),
 
+		"POST /v1/rds":     func(r *http.Request) (any, error) { return struct{}{}, d.SetUpDatabases(r.Context()) },
 		"GET /v1/accounts": func(r *http.Request) (any, error) { return d.Accounts(r.Context()) },
 		"POST /v1/accounts": withBody(func(r *http.Request, in admin.NewAccount) (any, error) {
 			return d.CreateAccount(r.Context(), in)

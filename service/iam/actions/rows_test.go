@@ -59,7 +59,8 @@ func TestAccessLevelsAreSane(t *testing.T) {
 		for _, r := range Rows(s) {
 			reads := slices.ContainsFunc(reading, func(p string) bool { return strings.HasPrefix(r.Operation, p) })
 			switch r.Operation {
-			case "GenerateCredentialReport", "GenerateServiceLastAccessedDetails", "GenerateOrganizationsAccessReport", "ReceiveMessage":
+			case "GenerateCredentialReport", "GenerateServiceLastAccessedDetails", "GenerateOrganizationsAccessReport",
+				"ReceiveMessage", "DownloadDBLogFilePortion":
 				reads = true // AWS counts these as reading
 			case "GetWebIdentityToken", "GetDelegatedAccessToken":
 				reads = false // and these not

@@ -147,3 +147,9 @@ func (n *Needs) NextSecretPolicy(v *fsm.View, c *principal.Caller, x *fsm.Secret
 	r.needSecret(&x.ARN, blockPublicPolicy(true))
 	return r.out[0]
 }
+
+func rotateSecret(r *request, in *sdk.RotateSecretInput) {
+	now := in.RotateImmediately == nil || *in.RotateImmediately
+	r.needSecret(in.SecretId, key("secretsmanager:rotateimmediately", strconv.FormatBool(now)),
+		key("secretsmanager:modifyrotationrules", strconv.FormatBool(in.RotationRules != nil)))
+}

@@ -77,6 +77,8 @@ func (r *request) needARN(arn, verb string, tags []fact) {
 	switch {
 	case a.Service == "logs":
 		x = r.logStream(arn, "")
+	case a.Service == "rds":
+		x = r.dbByARN(arn)
 	case a.Service == "sqs": // these ARNs have no type
 		x = r.queueNamed(&arn)
 	case a.Service == "sns":

@@ -168,6 +168,13 @@ func serviceWorld(d *fsm.Draft, tags []fsm.Tag) {
 	fsm.Topics.Save(d, fsm.TopicKey(mine, "x"), fsm.Topic{ID: "topic-1", Account: mine, Name: "x", Tags: tags})
 	fsm.LogGroups.Save(d, fsm.LogGroupKey(mine, "x"), fsm.LogGroup{ID: "log-group-1", Account: mine, Name: "x", Tags: tags})
 	fsm.Secrets.Save(d, secret.Key(), secret)
+	head := fsm.DBResource{ID: "x", Account: mine, Name: "x", Tags: tags}
+	db := fsm.DBInstance{DBResource: head, Config: fsm.DBConfig{Database: "x", Shape: fsm.DBShape{Class: "x"}}}
+	fsm.DBInstances.Save(d, head.Key(), db)
+	fsm.DBSnapshots.Save(d, head.Key(), fsm.DBSnapshot{DBResource: head, Source: db.Source()})
+	fsm.DBBackups.Save(d, head.Key(), fsm.DBBackup{DBResource: head, Source: db.Source()})
+	fsm.DBSubnetGroups.Save(d, head.Key(), fsm.DBSubnetGroup{DBResource: head})
+	fsm.DBParameterGroups.Save(d, head.Key(), fsm.DBParameterGroup{DBResource: head})
 	const rule = fsm.RetentionRulePrefix + "x"
 	fsm.RetentionRules.Save(d, rule, fsm.RetentionRule{ID: rule, Account: mine, Type: "volume", Tags: tags})
 	fsm.BatchJobs.Save(d, "job-x", fsm.BatchJob{ID: "job-x", Account: mine, Operation: "x", State: fsm.JobSuspended})
@@ -183,6 +190,9 @@ func serviceWorld(d *fsm.Draft, tags []fsm.Tag) {
 // members has values for the members of inputs, by the end of their names without a plural s. The first line that
 // matches counts. Other members are "x". OWN: is the beginning of the ARNs of the called service.
 const members = `
+rds ResourceName OWN:db:x OWN:snapshot:x OWN:auto-backup:x OWN:subgrp:x OWN:pg:x
+rds BackupsArn OWN:auto-backup:x
+rds SourceDBInstanceIdentifier x -
 logs ResourceArn OWN:log-group:x
 sns SubscriptionArn OWN:x:1
 sns Arn OWN:x

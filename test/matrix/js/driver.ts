@@ -19,6 +19,7 @@ import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v
 import { IAM } from '@aws-sdk/client-iam';
 import { KMS } from '@aws-sdk/client-kms';
 import { Rbin } from '@aws-sdk/client-rbin';
+import { RDS } from '@aws-sdk/client-rds';
 import { ResourceGroupsTaggingAPI } from '@aws-sdk/client-resource-groups-tagging-api';
 import { Route53 } from '@aws-sdk/client-route-53';
 import { S3 } from '@aws-sdk/client-s3';
@@ -58,6 +59,7 @@ const services: Record<string, new (config: Config) => Client> = {
 	kms: KMS,
 	logs: CloudWatchLogs,
 	rbin: Rbin,
+	rds: RDS,
 	resourcegroupstaggingapi: ResourceGroupsTaggingAPI,
 	route53: Route53,
 	s3: S3,

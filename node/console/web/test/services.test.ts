@@ -101,6 +101,18 @@ async function secrets(v: Visit) {
 	await api(v, 'secretsmanager/DeleteSecret', { SecretId, ForceDeleteWithoutRecovery: true });
 }
 
+// The engine's disk is blank, so the database stays in the status creating.
+async function databases(v: Visit) {
+	await open(v, '/databases');
+	await act(v, 'Create database', { wrong: { Name: 'my shop', 'Deletion protection': true }, right: { Name: 'Shop' } });
+	const storage = 'Storage (GiB)';
+	await act(v, 'Edit settings', { wrong: { [storage]: '10', 'Deletion protection': false }, right: { [storage]: '25' } });
+	await shows(v, '25');
+	await reviewWithList(v, 'database', 'shop');
+	await confirmDelete(v, 'Delete database', 'shop');
+	await gone(v, 'shop');
+}
+
 async function queues(v: Visit) {
 	await api(v, 'sqs/CreateQueue', { QueueName: 'dead.fifo', Attributes: { FifoQueue: 'true' } });
 	await open(v, '/queues');
@@ -360,6 +372,7 @@ await flow(async (v) => {
 		kms,
 		parameters,
 		secrets,
+		databases,
 		queues,
 		topics,
 		logGroups,

@@ -8,6 +8,7 @@ import type { Kind } from '../resource/kind';
 import { ifAllowed, inBatches, type Loader } from '../resource/load';
 import { alarms } from '../services/alarms';
 import { scalingGroups } from '../services/autoscaling';
+import { databases } from '../services/databases';
 import { lifecyclePolicies } from '../services/dlm';
 import { nameInARN } from '../services/elb';
 import { kmsKeys } from '../services/kms';
@@ -228,6 +229,7 @@ export const accountSources: Source[] = [
 	ofKind(hostedZones),
 	ofKind(parameters),
 	ofKind(secrets),
+	ofKind(databases),
 	ofKind(queues),
 	ofKind(topics),
 	ofKind(alarms),

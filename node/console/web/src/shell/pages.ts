@@ -3,6 +3,7 @@ import {
 	Bell,
 	Boxes,
 	CalendarClock,
+	DatabaseZap,
 	Disc,
 	Disc3,
 	Globe,
@@ -82,6 +83,7 @@ export const pageGroups: { name?: string; pages: PageEntry[] }[] = [
 	{
 		name: shell.applications,
 		pages: [
+			page('databases', shell.databases, DatabaseZap, () => import('../services/databases')),
 			page('queues', shell.queues, Inbox, () => import('../services/queues')),
 			page('topics', shell.topics, Megaphone, () => import('../services/topics')),
 		],

@@ -88,6 +88,10 @@ const tones: Record<string, Tone> = {
 	dead: 'bad',
 	error: 'bad',
 	failed: 'bad',
+	'storage-full': 'bad',
+	'incompatible-parameters': 'bad',
+	'incompatible-restore': 'bad',
+	'insufficient-capacity': 'bad',
 };
 
 // State is the Badge of a state's name, as AWS or Hive gives it.

@@ -8,5 +8,5 @@ export { networks } from './networks';
 export { objects } from './objects';
 export { overview } from './overview';
 export { credentials, resource, search } from './resource';
-export { autoscaling, cloudwatch, dlm, elb, kms, logs, rbin, route53, secretsmanager, sns, sqs, ssm } from './services';
+export { autoscaling, cloudwatch, dlm, elb, kms, logs, rbin, rds, route53, secretsmanager, sns, sqs, ssm } from './services';
 export { shell } from './shell';

@@ -1,0 +1,135 @@
+package rds
+
+import (
+	"context"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/rds"
+	"github.com/aws/aws-sdk-go-v2/service/rds/types"
+
+	"hive/awsd/auth/principal"
+	"hive/awsd/operation"
+	"hive/fsm"
+)
+
+// DescribeDBInstances lists DB instances.
+func (s *Service) DescribeDBInstances(
+	ctx context.Context, c *principal.Caller, in *sdk.DescribeDBInstancesInput,
+) (out *sdk.DescribeDBInstancesOutput, err error) {
+	none := func(*fsm.DBInstance) []string { return nil }
+	table := filters[*fsm.DBInstance]{
+		"db-instance-id":  func(x *fsm.DBInstance) []string { return []string{x.Name, s.scope(c).ARN(fsm.DBInstanceARN, x.Name)} },
+		"dbi-resource-id": func(x *fsm.DBInstance) []string { return []string{x.ID} },
+		"engine":          func(*fsm.DBInstance) []string { return []string{engineName} },
+		"db-cluster-id":   none, "domain": none,
+	}
+	out = &sdk.DescribeDBInstancesOutput{DBInstances: []types.DBInstance{}}
+	q := query{s.scope(c), in.DBInstanceIdentifier, in.Filters, in.Marker, in.MaxRecords}
+	out.Marker, err = instances.list(ctx, s, q, table, func(v *fsm.View, x *fsm.DBInstance) {
+		out.DBInstances = append(out.DBInstances, s.describe(v, x))
+	})
+	return out, err
+}
+
+// described completes the description of a new DB instance with the secret that the same decision has created.
+func (s *Service) described(c *principal.Caller, name string, out *types.DBInstance) (*types.DBInstance, error) {
+	return out, s.cfg.Control.View(func(v *fsm.View) error {
+		if x, err := instances.find(v, s.scope(c), name); err == nil { // or it is gone again
+			out.MasterUserSecret = s.secretOut(v, x)
+		}
+		return nil
+	})
+}
+
+func (s *Service) describe(v *fsm.View, x *fsm.DBInstance) types.DBInstance {
+	n, _ := fsm.Interfaces.Get(v, x.Interface)
+	group, _ := fsm.DBSubnetGroups.Get(v, fsm.Key(string(x.Account), x.SubnetGroup))
+	return s.instanceOut(v, x, &n, &group)
+}
+
+func (s *Service) instanceOut(v *fsm.View, x *fsm.DBInstance, n *fsm.Interface, group *fsm.DBSubnetGroup) types.DBInstance {
+	config, shape := &x.Config, &x.Config.Shape
+	applied := "in-sync"
+	if x.NeedsReboot {
+		applied = "pending-reboot"
+	}
+	out := types.DBInstance{
+		DBInstanceIdentifier: &x.Name, DbiResourceId: &x.ID, DBInstanceStatus: &x.Status, TagList: tagsOut(x.Tags),
+		DBInstanceArn: new(s.scopeOf(x.Account).ARN(fsm.DBInstanceARN, x.Name)), InstanceCreateTime: operation.Time(x.Created),
+		Engine: new(engineName), EngineVersion: &shape.Version, DBInstanceClass: &shape.Class, MultiAZ: &shape.MultiAZ,
+		AllocatedStorage: &shape.Storage, MaxAllocatedStorage: nonZero(x.MaxStorage), StorageType: &shape.StorageType,
+		Iops: nonZero(shape.IOPS), StorageThroughput: &shape.Throughput, PendingModifiedValues: pendingOut(x),
+		StorageEncrypted: new(config.KeyName != ""), KmsKeyId: nonZero(config.KeyName),
+		DBName: nonZero(config.Database), MasterUsername: &config.MasterUser, MasterUserSecret: s.secretOut(v, x),
+		AvailabilityZone: new(zoneOf(v, x, n)), DBSubnetGroup: new(s.subnetGroupOut(v, group)), PubliclyAccessible: n.PublicOnStart,
+		VpcSecurityGroups: operation.Each(n.Groups, func(id fsm.SecurityGroupID) types.VpcSecurityGroupMembership {
+			return types.VpcSecurityGroupMembership{VpcSecurityGroupId: new(string(id)), Status: new("active")}
+		}),
+		DBParameterGroups:      []types.DBParameterGroupStatus{{DBParameterGroupName: &x.ParameterGroup, ParameterApplyStatus: &applied}},
+		OptionGroupMemberships: []types.OptionGroupMembership{{OptionGroupName: new(optionGroupOf(shape.Version)), Status: new("in-sync")}},
+		BackupRetentionPeriod:  &config.Retention, PreferredBackupWindow: &config.BackupWindow, PreferredMaintenanceWindow: &x.MaintenanceWindow,
+		AutoMinorVersionUpgrade: &x.AutoUpgrade, CopyTagsToSnapshot: &x.CopyTags, DeletionProtection: &x.Protected,
+		EnabledCloudwatchLogsExports: x.LogExports, CACertificateIdentifier: &x.CAName, EngineLifecycleSupport: &x.Support,
+		LicenseModel: new(licenseModel), NetworkType: new(networkType), BackupTarget: new(backupTarget),
+		DatabaseInsightsMode: types.DatabaseInsightsModeStandard, DbInstancePort: aws.Int32(0), MonitoringInterval: aws.Int32(0),
+		IAMDatabaseAuthenticationEnabled: new(false), PerformanceInsightsEnabled: new(false),
+		CustomerOwnedIpEnabled: new(false), DedicatedLogVolume: new(false),
+	}
+	if x.Origin == nil {
+		out.Endpoint = &types.Endpoint{Address: new(x.DNSName(s.cfg.Region)), Port: &config.Port}
+	}
+	if backup, ok := fsm.DBBackupByID(v, x.Backup); ok {
+		out.LatestRestorableTime = operation.Time(backup.Latest)
+	}
+	if x.Problem != "" {
+		out.StatusInfos = []types.DBInstanceStatusInfo{{StatusType: new("instance"), Status: new("error"), Normal: new(false), Message: &x.Problem}}
+	}
+	return out
+}
+
+// zoneOf returns where a DB instance runs. After a failover that may be another zone than its subnet's.
+func zoneOf(v *fsm.View, x *fsm.DBInstance, n *fsm.Interface) string {
+	guest, _ := fsm.Instances.Get(v, n.Instance)
+	if host, ok := fsm.Members.Get(v, guest.Node); ok && x.Config.Shape.MultiAZ {
+		return host.Zone
+	}
+	return x.Config.Zone
+}
+
+func changed[T comparable](from, to T) *T {
+	if from == to {
+		return nil
+	}
+	return &to
+}
+
+func pendingOut(x *fsm.DBInstance) *types.PendingModifiedValues {
+	from, to := x.Config.Shape, x.Pending
+	if to == nil {
+		return &types.PendingModifiedValues{}
+	}
+	return &types.PendingModifiedValues{
+		DBInstanceClass: changed(from.Class, to.Class), EngineVersion: changed(from.Version, to.Version),
+		MultiAZ: changed(from.MultiAZ, to.MultiAZ), AllocatedStorage: changed(from.Storage, to.Storage),
+		StorageType: changed(from.StorageType, to.StorageType), Iops: changed(from.IOPS, to.IOPS),
+		StorageThroughput: changed(from.Throughput, to.Throughput),
+	}
+}
+
+func (s *Service) secretOut(v *fsm.View, x *fsm.DBInstance) *types.MasterUserSecret {
+	secret, ok := fsm.Secrets.Get(v, fsm.SecretKey(x.Account, x.Secret))
+	if !ok {
+		return nil
+	}
+	status := "active"
+	if secret.Rotation.Last == 0 {
+		status = creating
+	} else if rotating(&secret) {
+		status = "rotating"
+	}
+	return &types.MasterUserSecret{SecretArn: &secret.ARN, KmsKeyId: new(s.secretKeyARN(v, &secret)), SecretStatus: &status}
+}
+
+func rotating(x *fsm.Secret) bool {
+	return x.Staged(fsm.StagePending) != nil || x.Rotation.Requested != ""
+}

@@ -1,0 +1,73 @@
+package rds
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	sdk "github.com/aws/aws-sdk-go-v2/service/rds"
+	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
+	"github.com/aws/aws-sdk-go-v2/service/secretsmanager/types"
+
+	"hive/ec2/ec2test"
+)
+
+func TestAManagedPasswordBecomesCurrentOnlyOnceTheDatabaseHasIt(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	out, err := r.CreateDBInstance(ctx, createInput("shop", func(in *sdk.CreateDBInstanceInput) {
+		in.MasterUserPassword, in.ManageMasterUserPassword, in.AutoMinorVersionUpgrade = nil, new(true), new(false)
+	}))
+	r.NoError(err)
+	arn := out.DBInstance.MasterUserSecret.SecretArn
+	var last string
+	rotated := func(want bool) {
+		t.Helper()
+		r.settle()
+		now, err := r.secrets.GetSecretValue(ctx, alice, &secretsmanager.GetSecretValueInput{SecretId: arn})
+		r.NoError(err)
+		if applied := r.agent("shop").status.PasswordID; applied != *now.VersionId || (*now.SecretString != last) != want {
+			t.Errorf("the database has version %s and the secret %s; want a rotation: %t", applied, *now.VersionId, want)
+		}
+		last = *now.SecretString
+	}
+	if rotated(true); !strings.HasPrefix(last, `{"username":"shop","password":"`) {
+		t.Errorf("the secret is %s", last)
+	}
+	r.Pass(6 * 24 * time.Hour)
+	rotated(false)
+	r.agent("shop").stuck = true
+	r.Pass(25 * time.Hour)
+	rotated(false)
+	r.agent("shop").stuck = false
+	rotated(true)
+	r.ok(r.modify("shop", sdk.ModifyDBInstanceInput{RotateMasterUserPassword: new(true), ApplyImmediately: new(true)}))
+	rotated(true)
+
+	schedule := func(text string) error {
+		_, err := r.secrets.RotateSecret(ctx, alice, &secretsmanager.RotateSecretInput{
+			SecretId: arn, RotateImmediately: new(false), RotationRules: &types.RotationRulesType{ScheduleExpression: &text},
+		})
+		return err
+	}
+	for text, valid := range map[string]bool{"rate(3 hours)": false, "cron(0 * * * ? *)": false, "weekly": false, "cron(0 4 ? * SUN *)": true} {
+		if err := schedule(text); (err == nil) != valid {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+	r.NoError(schedule("rate(4 hours)"))
+	rotated(false)
+	r.Pass(5 * time.Hour)
+	rotated(true)
+	r.ok(r.secrets.CancelRotateSecret(ctx, alice, &secretsmanager.CancelRotateSecretInput{SecretId: arn}))
+	r.Pass(5 * time.Hour)
+	rotated(false)
+
+	_, put := r.secrets.PutSecretValue(ctx, alice, &secretsmanager.PutSecretValueInput{SecretId: arn, SecretString: shop})
+	_, deleted := r.secrets.DeleteSecret(ctx, alice, &secretsmanager.DeleteSecretInput{SecretId: arn, ForceDeleteWithoutRecovery: new(true)})
+	if put == nil || deleted == nil {
+		t.Errorf("the tenant changed (%v) or deleted (%v) a managed secret", put, deleted)
+	}
+	r.fails(invalidValue)(r.modify("shop", sdk.ModifyDBInstanceInput{ManageMasterUserPassword: new(false)}))
+	r.ok(r.modify("shop", sdk.ModifyDBInstanceInput{ManageMasterUserPassword: new(false), MasterUserPassword: new("my-own-password")}))
+	r.wantHeld(ec2test.AliceID, "1 db-automated-backups, 1 db-instances, 1 db-subnet-groups, 1 network-interfaces")
+}
