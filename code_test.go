@@ -108,7 +108,7 @@ func importNames(tree *ast.File) map[string]string {
 // TestContextsBeginOnlyAtTheEdge: a context made below cmd and node is one that nobody can end.
 func TestContextsBeginOnlyAtTheEdge(t *testing.T) {
 	for _, p := range packages(t) {
-		if strings.HasPrefix(p.ImportPath, "hive/cmd/") || p.ImportPath == "hive/node" ||
+		if strings.HasPrefix(p.ImportPath, "hive/cmd/") || strings.HasPrefix(p.ImportPath, "hive/docs/") || p.ImportPath == "hive/node" ||
 			strings.HasPrefix(p.ImportPath, "hive/test") || p.ImportPath == "hive/awsd/gen" || p.ImportPath == "hive/node/testcluster" {
 			continue
 		}

@@ -82,7 +82,7 @@ func TestTheDesignListsEveryPackage(t *testing.T) {
 	}
 	for _, p := range packages(t) {
 		folder, name := element(p.ImportPath, 1), element(p.ImportPath, 2)
-		if name == "" || name == "gen" || name == "internal" || folder == "cmd" || forTests(p.ImportPath) {
+		if name == "" || name == "gen" || name == "internal" || folder == "cmd" || folder == "docs" || forTests(p.ImportPath) {
 			continue
 		}
 		if !regexp.MustCompile(`(?m)^` + folder + `/ (.|\n )*\b` + name + `\b`).Match(design) {

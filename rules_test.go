@@ -22,7 +22,7 @@ var layers = [][]string{
 	{"service"},
 	{"node"},
 	{"cmd"},
-	{"test"},
+	{"test", "docs"},
 }
 
 // rule relates packages to imports. Both are space-separated patterns; one that ends in /... includes subpackages.

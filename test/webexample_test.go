@@ -22,8 +22,12 @@ type webExample struct {
 
 const webExampleHost = "www.example.org"
 
-func applyWebExample(t *testing.T) *webExample {
+// newWebExample returns a cluster and a tenant with a hosted zone. Its scripts run in a copy of an example.
+func newWebExample(t *testing.T, name string) *webExample {
 	w := &webExample{endpointSite: newEndpointSite(t, 3)}
+	must(t, os.CopyFS(w.dir, os.DirFS("../docs/examples")))
+	must(t, os.Rename(w.dir+"/resolv.conf", filepath.Join(w.dir, name, "resolv.conf")))
+	w.dir = filepath.Join(w.dir, name)
 	w.lab = newLab(t, 3, w.options, func(o *rig.Options) {
 		o.Init = []string{"--cluster-name", "cloud.example.com", "--floating-address", w.floating,
 			"--address-pool", w.net + ".32/28"}
@@ -40,11 +44,18 @@ func applyWebExample(t *testing.T) *webExample {
 	w.startResolver()
 	w.await("dig +short cloud.example.com", w.floating)
 	w.aws("route53 create-hosted-zone --name example.org --caller-reference web")
+	return w
+}
 
-	must(t, os.CopyFS(w.dir, os.DirFS("../docs/examples/web")))
-	w.run("tofu fmt -check -diff; tofu apply -no-color -auto-approve")
+func (w *webExample) apply() {
+	w.run("tofu fmt -check -diff; tofu get; tofu apply -no-color -auto-approve")
 	w.lab.vpc = w.aws("elbv2 describe-load-balancers --query 'LoadBalancers[0].VpcId'")
 	w.aws(`acm get-certificate --certificate-arn "$(tofu output -raw certificate_arn)" --query CertificateChain >ca.pem`)
+}
+
+func applyWebExample(t *testing.T) *webExample {
+	w := newWebExample(t, "web")
+	w.apply()
 	w.awaitRelease(1)
 	return w
 }

@@ -20,6 +20,12 @@ variable "release" {
   default     = 1
 }
 
+variable "application" {
+  description = "What the instances run instead of the static page. It must listen on port 8080."
+  type        = object({ user_data = string, instance_profile = string })
+  default     = null
+}
+
 output "url" {
   value = "https://${aws_route53_record.www.fqdn}/"
 }
@@ -30,4 +36,16 @@ output "certificate_arn" {
 
 output "log_bucket" {
   value = aws_s3_bucket.logs.id
+}
+
+output "network" {
+  value = {
+    vpc_id            = aws_vpc.web.id
+    subnet_ids        = aws_subnet.private[*].id
+    security_group_id = aws_security_group.instances.id
+  }
+}
+
+output "image_id" {
+  value = data.aws_ssm_parameter.ubuntu.insecure_value
 }
