@@ -12,7 +12,7 @@ ROOMY := $(shell awk '/^MemTotal:/ && $$2 >= 12e6 { print "GOGC=400 GOMEMLIMIT=5
 
 help:
 	@echo "make demo         install dependencies, build bin/hive, start a three-node cluster and use it"
-	@echo "make test         install dependencies and run the unit tests; as root also the system tests. RACE=core|units|all"
+	@echo "make test         install dependencies and run the unit tests; as root also the system tests. RACE=units|all"
 	@echo "make quick        test what differs from the branch main, or from BASE=..."
 	@echo "make build        build bin/hive, with the web console if Node.js is installed"
 	@echo "make dev          run a development cluster, and rebuild and restart it on each change"
@@ -139,6 +139,7 @@ nightly:
 	@test/scripts/install.sh guest-debian
 	@test/scripts/install.sh kubernetes
 	@go run ./test/run -tag=nightly -run='$(value RUN)'
+	@$(if $(value RUN),:,go run ./test/run -race=units -only='race detector')
 
 PREFIX ?= /usr/local
 DESTDIR ?=

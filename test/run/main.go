@@ -50,7 +50,7 @@ func main() {
 	o := options{match: regexp.MustCompile("")}
 	flag.BoolVar(&o.quick, "quick", false, "run only the unit tests of what differs from -base")
 	flag.StringVar(&o.base, "base", "main", "the branch that -quick compares with")
-	flag.StringVar(&o.race, "race", "", "what runs under the race detector: core, units or all")
+	flag.StringVar(&o.race, "race", "", "what runs under the race detector: units or all")
 	flag.StringVar(&o.tag, "tag", "", "run only the tests that this build tag adds: nightly, clients or upgrade")
 	flag.TextVar(o.match, "run", o.match, "with -tag, run only the tests that match this regular expression")
 	flag.IntVar(&o.fuzzRuns, "fuzzruns", 0, "run only the fuzz targets, each with this many new inputs")
@@ -70,8 +70,8 @@ func main() {
 
 func (o options) stages(ctx context.Context) ([]stage, error) {
 	switch {
-	case !slices.Contains([]string{"", "core", "units", "all"}, o.race):
-		return nil, fmt.Errorf("invalid -race %q: expected core, units or all", o.race)
+	case o.race != "" && o.race != "units" && o.race != "all":
+		return nil, fmt.Errorf("invalid -race %q: expected units or all", o.race)
 	case o.tag != "":
 		return tagged(ctx, o.tag, o.match)
 	case o.fuzzRuns > 0:

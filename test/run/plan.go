@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// withoutRace lists the packages that only -race=all includes, with the reasons.
+// withoutRace lists the packages that -race=units leaves out, with the reasons.
 var withoutRace = map[string]string{
 	"hive/awsd/gen":      "a generator: one goroutine",
 	"hive/awsd/protocol": "its tests walk all types of EC2 in one goroutine",
@@ -41,17 +41,13 @@ func plan(ctx context.Context, race string) ([]stage, error) {
 	}
 	all := strings.Fields(string(out))
 	slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
-	heavy, err := withEC2Client(ctx, tags)
-	if err != nil {
-		return nil, err
-	}
 	var plain, raced, system []string
 	for _, p := range all {
 		switch {
 		case p == "hive":
 		case strings.HasPrefix(p, "hive/test"):
 			system = append(system, p)
-		case race == "all" || withoutRace[p] == "" && (race == "units" || race == "core" && !heavy[p]):
+		case race == "all" || race == "units" && withoutRace[p] == "":
 			raced = append(raced, p)
 		default:
 			plain = append(plain, p)
@@ -74,21 +70,6 @@ func plan(ctx context.Context, race string) ([]stage, error) {
 	add(stage{name: "whole system", limit: 60 * time.Minute, race: race == "all"}, system,
 		"-count=1", fmt.Sprint("-parallel=", clusters))
 	return stages, nil
-}
-
-// withEC2Client returns the packages whose tests link the SDK's EC2 client: the AWS APIs and the node. -race=core leaves
-// them out, because they take two cores half an hour to compile and run with the detector.
-func withEC2Client(ctx context.Context, tags string) (map[string]bool, error) {
-	const format = `{{range .Deps}}{{if eq . "github.com/aws/aws-sdk-go-v2/service/ec2"}}{{$.ImportPath}}{{end}}{{end}}`
-	out, err := exec.CommandContext(ctx, "go", "list", "-e", "-test", tags, "-f", format, "./...").Output()
-	if err != nil {
-		return nil, fmt.Errorf("go list: %w", err)
-	}
-	found := map[string]bool{}
-	for _, name := range strings.Fields(string(out)) {
-		found[strings.TrimSuffix(name, ".test")] = true
-	}
-	return found, nil
 }
 
 // defaultTags returns the build tags of the tests that this user can run.
