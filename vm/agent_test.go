@@ -382,9 +382,10 @@ func TestSlowVolumeDelaysNoOtherGuest(t *testing.T) {
 		i, _ := fsm.Instances.Get(v, "i-2")
 		return i.State == fsm.InstanceRunning
 	})
-	if busy := w.agent.Busy(); len(busy) != 1 || !strings.Contains(busy[0], string(instance)+" is being launched") {
-		t.Errorf("busy: %v", busy)
-	}
+	w.untilTrue("only the first one is being launched", func() bool { // a launch ends after its state is recorded
+		busy := w.agent.Busy()
+		return len(busy) == 1 && strings.Contains(busy[0], string(instance)+" is being launched")
+	})
 	w.propose(&fsm.StopInstance{ID: "i-2", Account: account, Force: true})
 	w.until("the second one stops", func(v *fsm.View) bool {
 		i, _ := fsm.Instances.Get(v, "i-2")
