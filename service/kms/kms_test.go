@@ -224,7 +224,7 @@ func TestTheKeyOfAServiceIsThereOnceItIsDescribed(t *testing.T) {
 		t.Errorf("the account has several such keys: %v", ids)
 	}
 	var missing *types.NotFoundException
-	if _, err := r.bob.DescribeKey(ctx, &sdk.DescribeKeyInput{KeyId: aws.String("alias/aws/rds")}); !errors.As(err, &missing) {
+	if _, err := r.bob.DescribeKey(ctx, &sdk.DescribeKeyInput{KeyId: aws.String("alias/aws/lambda")}); !errors.As(err, &missing) {
 		t.Errorf("the alias of a service that Hive lacks: %v", err)
 	}
 }
@@ -258,7 +258,8 @@ func TestKeysAndAliasesAreListedInPages(t *testing.T) {
 		}
 		aliases.Marker, more = out.NextMarker, out.Truncated
 	}
-	if got := strings.Join(names, " "); got != "alias/a alias/aws/ebs alias/aws/s3 alias/aws/secretsmanager alias/aws/sns alias/aws/sqs alias/aws/ssm alias/b alias/c" {
+	const managed = "alias/aws/ebs alias/aws/rds alias/aws/s3 alias/aws/secretsmanager alias/aws/sns alias/aws/sqs alias/aws/ssm"
+	if got := strings.Join(names, " "); got != "alias/a "+managed+" alias/b alias/c" {
 		t.Errorf("listed %s", got)
 	}
 	if out := must[*sdk.ListKeysOutput](t)(r.bob.ListKeys(ctx, &sdk.ListKeysInput{})); len(out.Keys) != 0 {
