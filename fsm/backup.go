@@ -158,6 +158,13 @@ func (c *Refound) Record(w *Writer) {
 	for _, id := range keysOf(&w.View, &Instances) {
 		c.rehome(w, id)
 	}
+	for _, key := range keysOf(&w.View, &DBInstances) {
+		// RDS would start a new guest at once, before the volume's data is back.
+		if x, _ := DBInstances.Get(&w.View, key); x.Status != DBStopped && x.Status != DBDeleting {
+			x.Status = DBStopping
+			DBInstances.Put(w, key, x)
+		}
+	}
 	for _, id := range keysOf(&w.View, &Volumes) {
 		x, _ := Volumes.Get(&w.View, id)
 		// The logs are lost. So the volume is one like a new clone, of its content at the last checkpoint.

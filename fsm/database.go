@@ -88,6 +88,7 @@ type DBOrigin struct {
 
 // Statuses that more than the service itself acts on.
 const (
+	DBStopping = "stopping"
 	DBStopped  = "stopped"
 	DBDeleting = "deleting"
 )

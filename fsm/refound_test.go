@@ -14,6 +14,8 @@ func TestARestoredClusterHasItsRecordsAndNoneOfItsNodes(t *testing.T) {
 	if !before.Runs() {
 		t.Fatalf("%+v", before)
 	}
+	db := fsm.DBInstance{DBResource: fsm.DBResource{ID: "db-1", Account: ec2Account, Name: "shop"}, Status: "available"}
+	s.decide(func(d *fsm.Draft) { fsm.DBInstances.Save(d, db.Key(), db) })
 	s.must(&fsm.Recover{Era: 7, Settings: fsm.Settings{Epoch: 3}})
 	s.must(&fsm.Refound{Cluster: fsm.Cluster{ID: "c-2", TargetSize: 2, Created: 5}, Member: fsm.Member{ID: "n-new"}, Token: fsm.Token{ID: "new"}})
 	s.refused(&fsm.Refound{Cluster: fsm.Cluster{ID: "c-2"}}, fsm.ErrExists)
@@ -26,6 +28,9 @@ func TestARestoredClusterHasItsRecordsAndNoneOfItsNodes(t *testing.T) {
 		}
 		if fsm.Members.Count(v) != 1 || !fsm.Members.Has(v, "n-new") || fsm.Tokens.Count(v) != 1 || !fsm.Tokens.Has(v, "new") {
 			t.Error("members or tokens of the old cluster are left")
+		}
+		if x, _ := fsm.DBInstances.Get(v, db.Key()); x.Status != fsm.DBStopping {
+			t.Errorf("the DB instance is %q", x.Status)
 		}
 		for _, x := range fsm.Volumes.Scan(v, "") {
 			if len(x.Replicas) != 1 || x.Replicas[0] != "n-new" || x.Owner != "" || x.Dirty {

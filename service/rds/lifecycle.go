@@ -20,7 +20,7 @@ const (
 	modifying = "modifying"
 	rebooting = "rebooting"
 	starting  = "starting"
-	stopping  = "stopping"
+	stopping  = fsm.DBStopping
 	stopped   = fsm.DBStopped
 	deleting  = fsm.DBDeleting
 
