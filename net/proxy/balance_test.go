@@ -179,16 +179,35 @@ func (h *host) target(name string) netip.AddrPort {
 	return addressOf(l)
 }
 
-// admit sets how many bytes of each packet the open sockets accept.
-func (h *host) admit(size uint32) {
-	program := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET, K: size}}
+func (h *host) forOpenSockets(f func(fd int)) {
 	for socket := range h.sockets.Range {
 		raw, err := socket.(syscall.Conn).SyscallConn()
 		must(h.t, err)
-		raw.Control(func(fd uintptr) {
-			must(h.t, unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, program))
-		})
+		raw.Control(func(fd uintptr) { f(int(fd)) }) // fails only if the socket is closed
 	}
+}
+
+// admit sets how many bytes of each packet the open sockets accept.
+func (h *host) admit(size uint32) {
+	program := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET, K: size}}
+	h.forOpenSockets(func(fd int) {
+		must(h.t, unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, program))
+	})
+}
+
+// lose makes the host silent. A filter drops only incoming packets, so a socket that waits for a delayed
+// acknowledgment would go on retransmitting, and the proxy would hear from it.
+func (h *host) lose() {
+	await(h.t, "the acknowledgment of all responses", func() bool {
+		var unacknowledged uint32
+		h.forOpenSockets(func(fd int) {
+			info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+			must(h.t, err)
+			unacknowledged += info.Unacked
+		})
+		return unacknowledged == 0
+	})
+	h.admit(0)
 }
 
 func TestALostNodeDelaysOneRequestAndFailsNone(t *testing.T) {
@@ -207,7 +226,7 @@ func TestALostNodeDelaysOneRequestAndFailsNone(t *testing.T) {
 			if kind != "unconnected" {
 				equal(t, "targets", len(w.spread(3)), 3)
 			}
-			lost.admit(0)
+			lost.lose()
 			began := time.Now()
 			equal(t, "responses", w.spread(6)["c"], 6)
 			took := time.Since(began)
