@@ -3,6 +3,7 @@
 package test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -28,8 +29,8 @@ password() {
 login() { # login NAME PASSWORD stores how sql connects
   address=$(aws ec2 describe-network-interfaces --filters Name=description,Values=RDSNetworkInterface \
     "Name=group-id,Values=$(field "$1" 'VpcSecurityGroups[0].VpcSecurityGroupId')" --query 'NetworkInterfaces[0].Association.PublicIp')
-  echo "host=$(field "$1" Endpoint.Address) hostaddr=$address user=shop password=$2 dbname=shop connect_timeout=3" \
-    "tcp_user_timeout=3000 sslmode=verify-full sslrootcert=rds.pem" >"$1.login"
+  echo "host=$(field "$1" Endpoint.Address) hostaddr=$address user=shop password=$2 dbname=shop connect_timeout=60" \
+    "sslmode=verify-full sslrootcert=rds.pem" >"$1.login"
 }
 sql() { psql "$(cat "$1.login") ${3:-}" -XqAt -c "$2"; }
 open() { # prints a new security group that admits PostgreSQL's clients
@@ -65,8 +66,9 @@ func (s *rdsSite) await(script, want string) {
 }
 
 // TestRDSRunsPostgreSQL follows one database through its life, on three nodes in three zones.
+// At the end, the cluster is restored on three other hosts.
 func TestRDSRunsPostgreSQL(t *testing.T) {
-	s := &rdsSite{endpointSite: newEndpointSite(t, 3)}
+	s := &rdsSite{endpointSite: newEndpointSite(t, 6)}
 	s.lab = newLab(t, 3, s.options, func(o *rig.Options) {
 		o.Zones, o.Init = 3, []string{"--floating-address", s.floating, "--address-pool", s.net + ".32/28"}
 	})
@@ -81,6 +83,11 @@ func TestRDSRunsPostgreSQL(t *testing.T) {
 	s.modify()
 	s.failOver()
 	s.restore()
+	s.restoreCluster()
+	s.deleteAccounts()
+}
+
+func (s *rdsSite) deleteAccounts() {
 	s.hive(s.lab.Nodes[0], "account", "delete", "shop", "--force", "--yes")
 	s.hive(s.lab.Nodes[0], "account", "delete", "hive-rds", "--force", "--yes")
 }
@@ -135,13 +142,13 @@ func (s *rdsSite) modify() {
 // not keep the database down.
 func (s *rdsSite) failOver() {
 	const writer = `for ((i = 1; ; i++)); do echo "INSERT INTO orders VALUES ($i) RETURNING id;"; done |
-		psql "$(cat shop.login)" -XqAt >acknowledged 2>/dev/null || :`
+		psql "$(cat shop.login) tcp_user_timeout=10000" -XqAt >acknowledged 2>/dev/null || :`
 	zone, host, written := s.run("field shop AvailabilityZone"), hostOfDatabase(s.t, s.lab, "shop"), make(chan error)
 	go func() { written <- second(s.try(writer)) }()
 	s.await("[ $(wc -l <acknowledged) -gt 300 ] && echo writing", "writing")
 	lost := time.Now()
 	s.loseHost(s.lab, host)
-	s.await("sql shop 'SELECT 1'", "1")
+	s.await("sql shop 'SELECT 1' connect_timeout=3", "1")
 	s.t.Logf("the database answered %s after its node was lost", time.Since(lost).Round(time.Second))
 	must(s.t, <-written)
 	s.want(`last=$(tail -1 acknowledged); sql shop "SELECT count(*) = $last FROM orders WHERE id <= $last"`, "t")
@@ -174,4 +181,34 @@ func (s *rdsSite) restore() {
 	s.await("status shop", "available")
 	s.want(`login shop "$(cat password)"; sql shop 'SHOW shared_buffers'`, "512MB")
 	s.await("for name in copy earlier; do field $name LatestRestorableTime; done | grep -c T", "2")
+}
+
+// restoreCluster replaces the cluster by one from its backup, in which the database has its rows and continues its backups.
+func (s *rdsSite) restoreCluster() {
+	original := s.lab.Nodes[0]
+	s.run(`aws rds delete-db-instance --db-instance-identifier earlier --skip-final-snapshot
+		aws rds delete-db-instance --db-instance-identifier copy --skip-final-snapshot
+		sql shop "CREATE TABLE saved AS SELECT generate_series(1, 1000)"`)
+	keyFile := s.write("backup.key", s.hive(original, "backup", "key"))
+	s.hive(original, "backup", "create", "--data", "--to", s.dir+"/backups")
+	s.hive(original, "cluster", "settings", "endpoint.address=")
+	s.deleteAccounts()
+
+	l := &lab{dir: shortDir(s.t)}
+	l.Cluster = rig.Made(rig.Options{
+		Bin: original.Bin, Dir: l.dir, Nodes: 3, IPs: s.addrs()[3:], Wrap: func(i int) []string { return s.wrap(3 + i) },
+	}, s.lab.AccessKey, s.lab.Secret)
+	s.t.Cleanup(func() { end(s.t, l.Cluster); clearAfter(s.t, l) })
+	ctx, cancel := context.WithTimeout(s.t.Context(), 4*patience)
+	defer cancel()
+	must(s.t, l.Restore(ctx, s.dir+"/backups", keyFile))
+	s.lab = l
+	s.hive(l.Nodes[0], "backup", "promote", "--yes")
+	s.awaitHolder(-1)
+
+	s.await("status shop", "stopped")
+	s.run("aws rds start-db-instance --db-instance-identifier shop")
+	s.await("status shop", "available")
+	s.want(`login shop "$(password shop)"; date +%s >restored; sql shop 'SELECT count(*) FROM saved'`, "1000")
+	s.await(`[ "$(date +%s -d "$(field shop LatestRestorableTime)")" -gt "$(cat restored)" ] && echo archived`, "archived")
 }
