@@ -262,6 +262,23 @@ func (t *Table[K, V]) Read(d *Draft, k K) (V, bool) {
 	return t.Get(d.v, k)
 }
 
+// Drafted is like Get on the state after the decision. A response uses it to describe what its request has changed.
+func (t *Table[K, V]) Drafted(d *Draft, k K) (val V, ok bool) {
+	for _, w := range slices.Backward(d.cmd.Write) {
+		if w.Table != t.Name || w.Key != string(k) {
+			continue
+		}
+		if w.Record == nil {
+			return val, false
+		}
+		if err := decoder.Unmarshal(w.Record, &val); err != nil {
+			panic(fmt.Errorf("decode a record of table %s: %w", t.Name, err)) // Save has encoded it
+		}
+		return val, true
+	}
+	return t.Get(d.v, k)
+}
+
 // ReadBy is like By. The decision is refused if a record is added to the listing, removed from it or changed before the
 // decision is applied.
 func (t *Table[K, V]) ReadBy(d *Draft, index IndexName, value string) iter.Seq2[K, V] {

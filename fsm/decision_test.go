@@ -56,6 +56,20 @@ func TestADecisionIsRecordedWhole(t *testing.T) {
 	}
 }
 
+func TestADraftShowsItsLastWriteOfARecord(t *testing.T) {
+	newEC2State(t).draft(func(d *fsm.Draft) {
+		g, stored := fsm.SecurityGroups.Drafted(d, "sg-1")
+		for _, g.Description = range []string{"first", "second"} {
+			fsm.SecurityGroups.Save(d, g.ID, g)
+		}
+		saved, _ := fsm.SecurityGroups.Drafted(d, g.ID)
+		fsm.SecurityGroups.Remove(d, g.ID)
+		if _, remains := fsm.SecurityGroups.Drafted(d, g.ID); !stored || saved.Description != "second" || remains {
+			t.Errorf("stored: %t, saved: %+v, remains: %t", stored, saved, remains)
+		}
+	})
+}
+
 func TestADecisionIsOvertakenByAChangeOfWhatItRead(t *testing.T) {
 	changes := map[string]func(*fsm.Draft){
 		"a record that was read": func(d *fsm.Draft) {

@@ -75,8 +75,7 @@ func (s *Service) create(
 		if x.Config.Shape, err = s.reshape(d.View(), &x.Config, x.Config.Shape, o); err != nil {
 			return err
 		}
-		n, group, err := s.place(d, c, x, o)
-		if err != nil {
+		if err := s.place(d, c, x, o); err != nil {
 			return err
 		}
 		if err := s.configure(d, x, o); err != nil {
@@ -85,13 +84,10 @@ func (s *Service) create(
 		if err := s.setPassword(d, k, x, o); err != nil {
 			return err
 		}
-		out = new(s.instanceOut(d.View(), x, n, group))
+		out = new(s.describe(d, x))
 		return fsm.SaveDBInstance(d, x)
 	})
-	if err != nil {
-		return nil, err
-	}
-	return s.described(c, name, out)
+	return out, err
 }
 
 func (s *Service) newInstance(d *fsm.Draft, c *principal.Caller, name string, o *options) (x *fsm.DBInstance, err error) {

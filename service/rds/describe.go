@@ -1,6 +1,7 @@
 package rds
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -26,28 +27,16 @@ func (s *Service) DescribeDBInstances(
 	out = &sdk.DescribeDBInstancesOutput{DBInstances: []types.DBInstance{}}
 	q := query{s.scope(c), in.DBInstanceIdentifier, in.Filters, in.Marker, in.MaxRecords}
 	out.Marker, err = instances.list(ctx, s, q, table, func(v *fsm.View, x *fsm.DBInstance) {
-		out.DBInstances = append(out.DBInstances, s.describe(v, x))
+		out.DBInstances = append(out.DBInstances, s.describe(fsm.NewDraft(v), x))
 	})
 	return out, err
 }
 
-// described completes the description of a new DB instance with the secret that the same decision has created.
-func (s *Service) described(c *principal.Caller, name string, out *types.DBInstance) (*types.DBInstance, error) {
-	return out, s.cfg.Control.View(func(v *fsm.View) error {
-		if x, err := instances.find(v, s.scope(c), name); err == nil { // or it is gone again
-			out.MasterUserSecret = s.secretOut(v, x)
-		}
-		return nil
-	})
-}
-
-func (s *Service) describe(v *fsm.View, x *fsm.DBInstance) types.DBInstance {
-	n, _ := fsm.Interfaces.Get(v, x.Interface)
-	group, _ := fsm.DBSubnetGroups.Get(v, fsm.Key(string(x.Account), x.SubnetGroup))
-	return s.instanceOut(v, x, &n, &group)
-}
-
-func (s *Service) instanceOut(v *fsm.View, x *fsm.DBInstance, n *fsm.Interface, group *fsm.DBSubnetGroup) types.DBInstance {
+// describe returns a DB instance as it is after the decision d.
+func (s *Service) describe(d *fsm.Draft, x *fsm.DBInstance) types.DBInstance {
+	v := d.View()
+	n, _ := fsm.Interfaces.Drafted(d, x.Interface)
+	group, _ := fsm.DBSubnetGroups.Drafted(d, fsm.Key(string(x.Account), x.SubnetGroup))
 	config, shape := &x.Config, &x.Config.Shape
 	applied := "in-sync"
 	if x.NeedsReboot {
@@ -60,8 +49,8 @@ func (s *Service) instanceOut(v *fsm.View, x *fsm.DBInstance, n *fsm.Interface, 
 		AllocatedStorage: &shape.Storage, MaxAllocatedStorage: nonZero(x.MaxStorage), StorageType: &shape.StorageType,
 		Iops: nonZero(shape.IOPS), StorageThroughput: &shape.Throughput, PendingModifiedValues: pendingOut(x),
 		StorageEncrypted: new(config.KeyName != ""), KmsKeyId: nonZero(config.KeyName),
-		DBName: nonZero(config.Database), MasterUsername: &config.MasterUser, MasterUserSecret: s.secretOut(v, x),
-		AvailabilityZone: new(zoneOf(v, x, n)), DBSubnetGroup: new(s.subnetGroupOut(v, group)), PubliclyAccessible: n.PublicOnStart,
+		DBName: nonZero(config.Database), MasterUsername: &config.MasterUser, MasterUserSecret: s.secretOut(d, x),
+		AvailabilityZone: new(zoneOf(v, x, &n)), DBSubnetGroup: new(s.subnetGroupOut(v, &group)), PubliclyAccessible: n.PublicOnStart,
 		VpcSecurityGroups: operation.Each(n.Groups, func(id fsm.SecurityGroupID) types.VpcSecurityGroupMembership {
 			return types.VpcSecurityGroupMembership{VpcSecurityGroupId: new(string(id)), Status: new("active")}
 		}),
@@ -104,20 +93,21 @@ func changed[T comparable](from, to T) *T {
 }
 
 func pendingOut(x *fsm.DBInstance) *types.PendingModifiedValues {
-	from, to := x.Config.Shape, x.Pending
-	if to == nil {
-		return &types.PendingModifiedValues{}
+	from, to := x.Config.Shape, cmp.Or(x.Pending, &x.Config.Shape)
+	var password *string
+	if x.Status == modifying && x.Password == passwordID(x) {
+		password = new("****")
 	}
 	return &types.PendingModifiedValues{
 		DBInstanceClass: changed(from.Class, to.Class), EngineVersion: changed(from.Version, to.Version),
 		MultiAZ: changed(from.MultiAZ, to.MultiAZ), AllocatedStorage: changed(from.Storage, to.Storage),
 		StorageType: changed(from.StorageType, to.StorageType), Iops: changed(from.IOPS, to.IOPS),
-		StorageThroughput: changed(from.Throughput, to.Throughput),
+		StorageThroughput: changed(from.Throughput, to.Throughput), MasterUserPassword: password,
 	}
 }
 
-func (s *Service) secretOut(v *fsm.View, x *fsm.DBInstance) *types.MasterUserSecret {
-	secret, ok := fsm.Secrets.Get(v, fsm.SecretKey(x.Account, x.Secret))
+func (s *Service) secretOut(d *fsm.Draft, x *fsm.DBInstance) *types.MasterUserSecret {
+	secret, ok := fsm.Secrets.Drafted(d, fsm.SecretKey(x.Account, x.Secret))
 	if !ok {
 		return nil
 	}
@@ -127,7 +117,7 @@ func (s *Service) secretOut(v *fsm.View, x *fsm.DBInstance) *types.MasterUserSec
 	} else if rotating(&secret) {
 		status = "rotating"
 	}
-	return &types.MasterUserSecret{SecretArn: &secret.ARN, KmsKeyId: new(s.secretKeyARN(v, &secret)), SecretStatus: &status}
+	return &types.MasterUserSecret{SecretArn: &secret.ARN, KmsKeyId: new(s.secretKeyARN(d.View(), &secret)), SecretStatus: &status}
 }
 
 func rotating(x *fsm.Secret) bool {

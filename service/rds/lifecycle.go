@@ -59,7 +59,7 @@ func (s *Service) change(
 		if err := change(d, k, x); err != nil {
 			return err
 		}
-		out = new(s.describe(d.View(), x))
+		out = new(s.describe(d, x))
 		return fsm.SaveDBInstance(d, x)
 	})
 	return out, err

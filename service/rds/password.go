@@ -65,9 +65,12 @@ func (s *Service) setPassword(d *fsm.Draft, k *keyUser, x *fsm.DBInstance, o *op
 	if err == nil {
 		x.Verifier, err = s.cfg.Sealer.Seal([]byte(text), x.VerifierContext())
 	}
-	x.Password = fmt.Sprint(x.Revision)
+	x.Password = passwordID(x)
 	return err
 }
+
+// passwordID identifies a password that the tenant sets in the present revision.
+func passwordID(x *fsm.DBInstance) string { return fmt.Sprint(x.Revision) }
 
 func removeSecret(d *fsm.Draft, x *fsm.DBInstance) {
 	if x.Secret != "" {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/rds"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager/types"
@@ -70,4 +71,30 @@ func TestAManagedPasswordBecomesCurrentOnlyOnceTheDatabaseHasIt(t *testing.T) {
 	r.fails(invalidValue)(r.modify("shop", sdk.ModifyDBInstanceInput{ManageMasterUserPassword: new(false)}))
 	r.ok(r.modify("shop", sdk.ModifyDBInstanceInput{ManageMasterUserPassword: new(false), MasterUserPassword: new("my-own-password")}))
 	r.wantHeld(ec2test.AliceID, "1 db-automated-backups, 1 db-instances, 1 db-subnet-groups, 1 network-interfaces")
+}
+
+func TestAResponseShowsThePasswordChangeOfItsRequest(t *testing.T) {
+	r := newRig(t)
+	r.ok(r.CreateDBInstance(t.Context(), createInput("shop")))
+	for _, step := range []struct {
+		in              sdk.ModifyDBInstanceInput
+		secret, pending string
+	}{
+		{in: sdk.ModifyDBInstanceInput{ManageMasterUserPassword: new(true)}, secret: "creating"},
+		{in: sdk.ModifyDBInstanceInput{RotateMasterUserPassword: new(true)}, secret: "rotating"},
+		{in: sdk.ModifyDBInstanceInput{CopyTagsToSnapshot: new(true)}, secret: "active"},
+		{in: sdk.ModifyDBInstanceInput{ManageMasterUserPassword: new(false), MasterUserPassword: new("my-own-password")}, pending: "****"},
+		{in: sdk.ModifyDBInstanceInput{CopyTagsToSnapshot: new(false)}},
+	} {
+		r.settle()
+		out, err := r.modify("shop", step.in)
+		r.NoError(err)
+		var secret string
+		if out.DBInstance.MasterUserSecret != nil {
+			secret = *out.DBInstance.MasterUserSecret.SecretStatus
+		}
+		if pending := aws.ToString(out.DBInstance.PendingModifiedValues.MasterUserPassword); secret != step.secret || pending != step.pending {
+			t.Errorf("the secret is %q and the pending password %q, want %q and %q", secret, pending, step.secret, step.pending)
+		}
+	}
 }

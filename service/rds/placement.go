@@ -32,14 +32,14 @@ func (s *Service) checkHosts(v *fsm.View, config *fsm.DBConfig, class string) er
 }
 
 // place gives a new DB instance a subnet and an interface.
-func (s *Service) place(d *fsm.Draft, c *principal.Caller, x *fsm.DBInstance, o *options) (*fsm.Interface, *fsm.DBSubnetGroup, error) {
+func (s *Service) place(d *fsm.Draft, c *principal.Caller, x *fsm.DBInstance, o *options) error {
 	zone := aws.ToString(o.AvailabilityZone)
 	if zone != "" && x.Config.Shape.MultiAZ {
-		return nil, nil, invalidCombination("Requesting a specific availability zone is not valid for Multi-AZ instances.")
+		return invalidCombination("Requesting a specific availability zone is not valid for Multi-AZ instances.")
 	}
 	group, err := s.subnetGroupFor(d, s.scope(c), o.DBSubnetGroupName)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	x.SubnetGroup, x.Config.VPC = group.Name, group.VPC
 	subnets := slices.DeleteFunc(subnetsOf(d.View(), group), func(n fsm.Subnet) bool { return zone != "" && n.Zone != zone })
@@ -55,10 +55,10 @@ func (s *Service) place(d *fsm.Draft, c *principal.Caller, x *fsm.DBInstance, o 
 		if err = reworded("InvalidVPCNetworkStateFault", err); err == nil {
 			usual, _ := network.DefaultGroup(d.View(), n.VPC)
 			x.Interface, n.Groups, n.PublicOnStart = n.ID, []fsm.SecurityGroupID{usual.ID}, new(false)
-			return &n, group, s.connect(d, c, &n, o)
+			return s.connect(d, c, &n, o)
 		}
 	}
-	return nil, nil, err
+	return err
 }
 
 const maxSecurityGroups = 5
