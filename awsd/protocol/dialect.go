@@ -33,11 +33,11 @@ func dialectOf(s *Service) dialect {
 		return queryDialect{s.Complaints}
 	case protocolRESTJSON:
 		if s.Members != nil {
-			return restJSONDialect{targetDialect{members: s.Members}}
+			return restJSONDialect{targetDialect{Complaints: s.Complaints}}
 		}
 		return jsonDialect{}
 	case protocolJSON:
-		return targetDialect{members: s.Members}
+		return targetDialect{Complaints: s.Complaints}
 	case protocolPaths:
 		if !s.Objects {
 			return inputDialect{}
@@ -111,12 +111,17 @@ func (d queryDialect) invalid(found []violation) *Error {
 			return Errorf(http.StatusBadRequest, "ValidationError", "The specified value for %s is invalid. %s", v.path, words)
 		}
 	}
-	if d.Discreet {
+	return Errorf(http.StatusBadRequest, "ValidationError", "%s", aggregated(d.disclosed(found)))
+}
+
+// disclosed removes from violations what a Discreet service does not show.
+func (c Complaints) disclosed(found []violation) []violation {
+	if c.Discreet {
 		for i := range found {
 			found[i].value, found[i].rule = "", enumValues.ReplaceAllString(found[i].rule, "$1")
 		}
 	}
-	return Errorf(http.StatusBadRequest, "ValidationError", "%s", aggregated(found))
+	return found
 }
 
 // enumValues is where a rule lists them.

@@ -40,13 +40,13 @@ func cutTarget(target, service string) (operation string, ok bool) {
 // targetDialect is that of CloudTrail and of the Resource Groups Tagging API.
 type targetDialect struct {
 	jsonDialect
-	members []MemberCode
+	Complaints
 }
 
 // invalidCode is the code of what is wrong with the member that a path begins with.
 func (d targetDialect) invalidCode(path string) string {
 	member, _, _ := strings.Cut(path, ".")
-	for _, m := range d.members {
+	for _, m := range d.Members {
 		if m.Member == member || m.Member == "" {
 			return m.Code
 		}
@@ -61,7 +61,7 @@ func (targetDialect) missingAction() *Error {
 func (d targetDialect) unknownAction(string, string, string) *Error { return d.missingAction() }
 
 func (d targetDialect) invalid(found []violation) *Error {
-	return Errorf(http.StatusBadRequest, d.invalidCode(found[0].path), "%s", aggregated(found))
+	return Errorf(http.StatusBadRequest, d.invalidCode(found[0].path), "%s", aggregated(d.disclosed(found)))
 }
 
 func (d targetDialect) badValue(name, value string, c *codec) *Error {

@@ -114,3 +114,11 @@ func TestATokenFollowsAStreamAndAPageHasOneMiB(t *testing.T) {
 		r.fails("InvalidParameterException")(r.GetLogEvents(t.Context(), &in))
 	}
 }
+
+func TestAnIdentifierWithAWildcardIsRefusedInAWSsWords(t *testing.T) {
+	const want = `1 validation error detected: Value at 'logGroupIdentifier' failed to satisfy constraint: Member must satisfy regular`
+	_, err := newRig(t).DescribeLogStreams(t.Context(), &sdk.DescribeLogStreamsInput{LogGroupIdentifier: new("shop:*")})
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
