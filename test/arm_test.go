@@ -26,7 +26,7 @@ func TestTheRPMForARMServesObjects(t *testing.T) {
 	dir := shortDir(t)
 	ips, err := rig.Loopback(1)
 	must(t, err)
-	out := sh(t, dir, `ARCHS=arm64 KINDS=rpm "$REPO/packaging/release.sh" "$PWD/release" >/dev/null
+	out := shWithin(t, buildLimit, dir, `ARCHS=arm64 KINDS=rpm "$REPO/packaging/release.sh" "$PWD/release" >/dev/null
 		rpm --root "$PWD/root" --ignorearch --nodeps --noscripts -i release/hive-*.aarch64.rpm 2>/dev/null
 		test -s root/usr/lib/systemd/system/hive.service
 		`+forARM+`export PATH="$PWD/root/usr/bin:$PATH" HIVE_DIR="$PWD/node"

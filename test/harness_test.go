@@ -160,7 +160,17 @@ func hive(t *testing.T, args ...string) (string, error) {
 // contains too.
 func command(t *testing.T, env []string, argv ...string) (string, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*patience) // the demo takes nine minutes on a busy host
+	return commandWithin(t, commandLimit, env, argv...)
+}
+
+const (
+	commandLimit = 10 * patience // the demo takes nine minutes on a busy host
+	buildLimit   = time.Hour     // a release has its own compiler flags, so nothing of it may be cached
+)
+
+func commandWithin(t *testing.T, limit time.Duration, env []string, argv ...string) (string, error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Env = append(cleanEnv(), env...)
@@ -274,9 +284,15 @@ func ofAWS(t *testing.T, code, message string) bool {
 // sh runs a script in dir that ends with its first error. REPO is the source's directory.
 func sh(t *testing.T, dir, script string) string {
 	t.Helper()
+	return shWithin(t, commandLimit, dir, script)
+}
+
+func shWithin(t *testing.T, limit time.Duration, dir, script string) string {
+	t.Helper()
 	repo, err := filepath.Abs("..")
 	must(t, err)
-	out, err := command(t, []string{"REPO=" + repo, "HOME=" + os.Getenv("HOME")}, "bash", "-c", "set -euo pipefail; cd "+dir+"\n"+script)
+	env := []string{"REPO=" + repo, "HOME=" + os.Getenv("HOME")}
+	out, err := commandWithin(t, limit, env, "bash", "-c", "set -euo pipefail; cd "+dir+"\n"+script)
 	must(t, err)
 	return out
 }

@@ -23,7 +23,7 @@ import (
 func TestMachinesWithThePackageFormAClusterAndReboot(t *testing.T) {
 	l := newLab(t, 1)
 	n := l.Nodes[0]
-	sh(t, l.dir, `ARCHS=`+runtime.GOARCH+` KINDS=deb "$REPO/packaging/release.sh" "$PWD/release" >/dev/null`)
+	shWithin(t, buildLimit, l.dir, `ARCHS=`+runtime.GOARCH+` KINDS=deb "$REPO/packaging/release.sh" "$PWD/release" >/dev/null`)
 	debs, err := filepath.Glob(l.dir + "/release/*.deb")
 	must(t, err)
 	ami := l.importImage(t, n, guest.Debian(t), "debian", "uefi")

@@ -27,7 +27,7 @@ func TestThePackageRunsANodeUnderSystemd(t *testing.T) {
 	ips, err := rig.Loopback(3)
 	must(t, err)
 	dir := shortDir(t)
-	sh(t, dir, `ARCHS=`+runtime.GOARCH+` KINDS=deb "$REPO/packaging/release.sh" "$PWD/release" >/dev/null`)
+	shWithin(t, buildLimit, dir, `ARCHS=`+runtime.GOARCH+` KINDS=deb "$REPO/packaging/release.sh" "$PWD/release" >/dev/null`)
 	system := systemFiles(t)
 	var machines []*machine
 	for i := range ips {
