@@ -20,7 +20,8 @@ func TestAnInstalledProgramDoesItsJobElsewhere(t *testing.T) {
 	t.Parallel()
 	dir := shortDir(t)
 	// The clone has the commits only. The flags of whoever runs the tests are not the program's.
-	shWithin(t, buildLimit, dir, `git clone -q --shared "$REPO" clone
+	shWithin(t, buildLimit, dir, `unset GOFLAGS
+		git clone -q --shared "$REPO" clone
 		make -s -C clone install DESTDIR="$PWD/a" >/dev/null
 		ARCHS=`+runtime.GOARCH+` KINDS="tar source" clone/packaging/release.sh "$PWD/release" >/dev/null
 		(cd release && sha256sum -c --quiet SHA256SUMS)
