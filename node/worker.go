@@ -62,6 +62,9 @@ func runTogether(ctx context.Context, workers []worker) error {
 	return errors.Join(errs...)
 }
 
+// slowStop is the time after which the log names a worker that holds up a shutdown.
+const slowStop = 3 * time.Second
+
 // runInOrder starts workers in order. When ctx ends or one of them returns, it stops them in reverse order, each after
 // all later ones have returned. It abandons a worker that takes longer than timeout to stop; zero means no limit.
 func runInOrder(ctx context.Context, log *slog.Logger, timeout time.Duration, workers []worker) (failures error) {
@@ -84,6 +87,7 @@ func runInOrder(ctx context.Context, log *slog.Logger, timeout time.Duration, wo
 	<-ctx.Done()
 	for i, w := range slices.Backward(workers) {
 		cancels[i]()
+		slow := time.AfterFunc(slowStop, func() { log.Warn("worker is slow to stop", "worker", w.name) })
 		var expired <-chan time.Time
 		if timeout > 0 {
 			expired = time.After(timeout)
@@ -97,6 +101,7 @@ func runInOrder(ctx context.Context, log *slog.Logger, timeout time.Duration, wo
 			log.Error("worker did not stop in time", "worker", w.name)
 			failures = errors.Join(failures, fmt.Errorf("%s did not stop within %v", w.name, timeout))
 		}
+		slow.Stop()
 	}
 	return failures
 }
