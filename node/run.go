@@ -69,8 +69,9 @@ type Options struct {
 	SystemClock func() time.Time
 }
 
-// stopTimeout limits how long each top-level worker may take to stop.
-const stopTimeout = 20 * time.Second
+// stopTimeout limits how long each top-level worker may take to stop. Without a quorum, the services use up their
+// grace periods one after another, almost 40 s in all. `hive stop` waits for a minute.
+const stopTimeout = 50 * time.Second
 
 // Run is the daemon. It returns after ctx has ended and everything is closed, or when the node cannot continue.
 func Run(ctx context.Context, opts Options) error {
