@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,13 +28,19 @@ func TestWorkersStopInReverseOrder(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			start, first := time.Now(), time.Duration(0)
-			err := runInOrder(ctx, slog.New(slog.DiscardHandler), c.timeout, []worker{
+			var log strings.Builder
+			err := runInOrder(ctx, slog.New(slog.NewTextHandler(&log, nil)), c.timeout, []worker{
 				{"first", func(ctx context.Context) error { <-ctx.Done(); first = time.Since(start); return nil }},
 				{"middle", c.middle},
 				{"last", func(ctx context.Context) error { <-ctx.Done(); time.Sleep(time.Second); return nil }},
 			})
 			if fmt.Sprint(err) != c.err || first != c.first {
 				t.Errorf("%s: got %v after %v, want %s after %v", name, err, first, c.err, c.first)
+			}
+			synctest.Wait()
+			named := strings.Contains(log.String(), `"worker is slow to stop" worker=middle`)
+			if named != (c.first > time.Minute) || strings.Contains(log.String(), "worker=last") {
+				t.Errorf("%s: the log should name only a slow worker:\n%s", name, &log)
 			}
 			time.Sleep(time.Hour) // lets an abandoned worker finish
 		})

@@ -37,7 +37,7 @@ func cutTarget(target, service string) (operation string, ok bool) {
 	return target[i+1:], name == service || strings.HasSuffix(name, "."+service)
 }
 
-// targetDialect is that of CloudTrail and of the Resource Groups Tagging API.
+// targetDialect is that of JSON services, whose requests name their operation in X-Amz-Target.
 type targetDialect struct {
 	jsonDialect
 	Complaints
