@@ -4,7 +4,6 @@ package test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -20,9 +19,6 @@ import (
 // TestPackerMakesAnImage has the real Packer launch an instance, change a file in it, and make an image of it. An instance of that image has
 // the file, and of Packer's own resources nothing is left.
 func TestPackerMakesAnImage(t *testing.T) {
-	if _, err := exec.LookPath("packer"); err != nil {
-		t.Fatalf("%v: install Packer and its amazon plugin", err)
-	}
 	w := newNetwork(t, 3)
 	l := newLab(t, 3, w.options)
 	l.uefi = l.importImage(t, l.Nodes[0], guest.Tiny(t), "tiny", "uefi")
@@ -32,7 +28,7 @@ func TestPackerMakesAnImage(t *testing.T) {
 	template, err := filepath.Abs("testdata/packer/image.pkr.hcl")
 	must(t, err)
 	env := append(l.k.env(), "CHECKPOINT_DISABLE=1")
-	out, err := command(t, env, "packer", "build", "-color=false", "-var=endpoint="+l.Nodes[0].Endpoint(), "-var=region="+rig.Region, "-var=image="+l.uefi, template)
+	out, err := command(t, env, "../.tools/packer/bin/packer", "build", "-color=false", "-var=endpoint="+l.Nodes[0].Endpoint(), "-var=region="+rig.Region, "-var=image="+l.uefi, template)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
