@@ -131,3 +131,44 @@ func TestAFinalSnapshotFollowsTheGuestsEndAndKeepsItsKey(t *testing.T) {
 	r.want("shop", available)
 	r.fails("KMSKeyNotAccessibleFault")(r.RebootDBInstance(ctx, &sdk.RebootDBInstanceInput{DBInstanceIdentifier: shop}))
 }
+
+// The restore of a cluster stops each DB instance, at whichever step its backup was taken.
+func TestAnUnfinishedDBInstanceContinuesAfterTheRestoreOfItsCluster(t *testing.T) {
+	for origin, begin := range map[string]func(*rig){
+		"empty": func(r *rig) { r.ok(r.CreateDBInstance(r.T.Context(), createInput("copy"))) },
+		"time":  func(r *rig) { r.ok(r.restoreTo(r.Now())) },
+		"snapshot": func(r *rig) {
+			r.ok(r.RestoreDBInstanceFromDBSnapshot(r.T.Context(), &sdk.RestoreDBInstanceFromDBSnapshotInput{
+				DBInstanceIdentifier: new("copy"), DBSnapshotIdentifier: new("saved"),
+			}))
+		},
+	} {
+		t.Run(origin, func(t *testing.T) {
+			r := newRig(t)
+			r.create("shop")
+			r.ok(r.CreateDBSnapshot(t.Context(), &sdk.CreateDBSnapshotInput{DBInstanceIdentifier: shop, DBSnapshotIdentifier: new("saved")}))
+			r.restorable("shop")
+			for steps := 0; ; steps++ {
+				begin(r)
+				for range steps {
+					r.ok(r.service.pass(t.Context(), true))
+					r.actAsNodes()
+				}
+				x := r.site("copy").DBInstance
+				if x.Origin == nil {
+					return
+				}
+				x.Status = stopping
+				r.edit(func(d *fsm.Draft) { r.NoError(fsm.SaveDBInstance(d, x)) })
+				r.want("copy", stopped)
+				r.ok(r.StartDBInstance(t.Context(), &sdk.StartDBInstanceInput{DBInstanceIdentifier: new("copy")}))
+				r.want("copy", available)
+				if from := r.site("copy").volume.Snapshot; (from != "") != (origin == "snapshot") {
+					t.Errorf("after %d steps its volume is of the snapshot %q", steps, from)
+				}
+				r.remove("copy", sdk.DeleteDBInstanceInput{})
+				r.wantHeld(fsm.DatabaseAccount, "1 buckets, 1 images, 1 instances, 2 snapshots, 2 volumes") // nothing of the copy
+			}
+		})
+	}
+}
