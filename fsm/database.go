@@ -126,6 +126,7 @@ type DBInstance struct {
 	Status      string `cbor:"28,keyasint"`
 	Problem     string `cbor:"29,keyasint,omitempty"`
 	NeedsReboot bool   `cbor:"30,keyasint,omitempty"` // parameters wait for it
+	NewPassword bool   `cbor:"31,keyasint,omitempty"` // the guest has not applied Verifier yet
 }
 
 // Contexts of the sealed values of a DB instance.

@@ -42,7 +42,7 @@ func TestGoldenBytesOfTheRecordsOfServicesStay(t *testing.T) {
 	for name, record := range map[string]any{
 		DBInstances.Name: DBInstance{
 			Meta{}, head, config, &shape, &DBOrigin{"s", "b", 3}, "s", "p", "w", 12, true, true, true, []string{"l"}, "ca", "s",
-			"secret", "p", []byte{21}, []byte{22}, "eni-1", "vol-1", "ab-1", 26, 27, "s", "p", true,
+			"secret", "p", []byte{21}, []byte{22}, "eni-1", "vol-1", "ab-1", 26, 27, "s", "p", true, true,
 		},
 		DBSnapshots.Name:       DBSnapshot{Meta{}, head, source, "vol-1", true, "snap-1", "s"},
 		DBBackups.Name:         DBBackup{Meta{}, head, source, "b", []byte{8}, 9, 10, "s"},

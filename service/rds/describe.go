@@ -95,7 +95,7 @@ func changed[T comparable](from, to T) *T {
 func pendingOut(x *fsm.DBInstance) *types.PendingModifiedValues {
 	from, to := x.Config.Shape, cmp.Or(x.Pending, &x.Config.Shape)
 	var password *string
-	if x.Status == modifying && x.Password == passwordID(x) {
+	if x.NewPassword {
 		password = new("****")
 	}
 	return &types.PendingModifiedValues{

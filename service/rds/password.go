@@ -65,12 +65,9 @@ func (s *Service) setPassword(d *fsm.Draft, k *keyUser, x *fsm.DBInstance, o *op
 	if err == nil {
 		x.Verifier, err = s.cfg.Sealer.Seal([]byte(text), x.VerifierContext())
 	}
-	x.Password = passwordID(x)
+	x.Password, x.NewPassword = fmt.Sprint(x.Revision), true
 	return err
 }
-
-// passwordID identifies a password that the tenant sets in the present revision.
-func passwordID(x *fsm.DBInstance) string { return fmt.Sprint(x.Revision) }
 
 func removeSecret(d *fsm.Draft, x *fsm.DBInstance) {
 	if x.Secret != "" {
@@ -97,7 +94,7 @@ func (s *Service) createSecret(d *fsm.Draft, k *keyUser, x *fsm.DBInstance, keyN
 	if err != nil {
 		return err
 	}
-	x.Secret, x.Verifier, x.Password = "rds!db-"+id.String(), nil, ""
+	x.Secret, x.Verifier, x.Password, x.NewPassword = "rds!db-"+id.String(), nil, "", false
 	secret := fsm.Secret{
 		ID: fsm.SecretID("secret-" + strings.ReplaceAll(id.String(), "-", "")[:17]), Account: x.Account, Name: x.Secret, Owner: "rds",
 		ARN:     fmt.Sprintf("arn:aws:secretsmanager:%s:%s:secret:%s-%.6s", s.cfg.Region, x.Account, x.Secret, suffix),

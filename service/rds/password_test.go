@@ -98,3 +98,24 @@ func TestAResponseShowsThePasswordChangeOfItsRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestAPasswordIsPendingUntilTheGuestHasIt(t *testing.T) {
+	r := newRig(t)
+	r.create("shop")
+	pending := func(status string) bool {
+		return r.want("shop", status).PendingModifiedValues.MasterUserPassword != nil
+	}
+	r.agent("shop").stuck = true
+	r.ok(r.modify("shop", sdk.ModifyDBInstanceInput{MasterUserPassword: new("second-password")}))
+	r.ok(r.modify("shop", sdk.ModifyDBInstanceInput{CopyTagsToSnapshot: new(true)}))
+	if !pending(modifying) {
+		t.Error("a later change hides the pending password")
+	}
+	if r.agent("shop").stuck = false; pending(available) {
+		t.Error("the applied password is pending")
+	}
+	r.ok(r.StopDBInstance(t.Context(), &sdk.StopDBInstanceInput{DBInstanceIdentifier: shop}))
+	if r.ok(r.modify("shop", sdk.ModifyDBInstanceInput{MasterUserPassword: new("third-password")})); !pending(stopped) {
+		t.Error("the new password of a stopped DB instance is not pending")
+	}
+}

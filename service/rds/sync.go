@@ -104,7 +104,7 @@ func conclude(x *fsm.DBInstance, seen *dbagent.Status, done bool) {
 	problem := cmp.Or(seen.Problem, seen.Backups.Problem)
 	x.Problem = strings.ToValidUTF8(problem[:min(len(problem), maxProblem)], "")
 	if done {
-		x.Origin, x.NeedsReboot = nil, seen.Pending
+		x.Origin, x.NeedsReboot, x.NewPassword = nil, seen.Pending, false
 	}
 	switch {
 	case seen.Usage.Storage > 0 && seen.Usage.FreeStorage < minFreeSpace && (done || seen.Failed):
