@@ -143,6 +143,7 @@ case $target in
     test/scripts/conda.sh packer packer=1.9 # the last release that includes the amazon plugin, which no registry has by itself
     test/scripts/conda.sh minio minio-server
     test/scripts/conda.sh mc minio-client
+    test/scripts/conda.sh mailpit mailpit
     test/scripts/conda.sh celery celery boto3 pycurl
     ;;
   *)
