@@ -110,18 +110,3 @@ func tagged(ctx context.Context, tag string, match *regexp.Regexp) ([]stage, err
 	args := []string{"-tags=system," + tag, "-count=1", "-run=^(" + strings.Join(names, "|") + ")$"}
 	return []stage{{name: tag, limit: 6 * time.Hour, args: append(args, slices.Compact(packages)...)}}, nil
 }
-
-// fuzzStages returns a stage for each fuzz target, because the go command accepts only one at a time. A stage ends
-// after a number of runs and not after a time: with a time limit, Go before 1.27 may fail a target that found nothing
-// (golang/go#75804).
-func fuzzStages(ctx context.Context, runs int) ([]stage, error) {
-	targets, err := functions(ctx, defaultTags(), "Fuzz")
-	var stages []stage
-	for _, f := range targets {
-		stages = append(stages, stage{name: "fuzz " + f.pkg + " " + f.name, limit: 35 * time.Minute, args: []string{
-			"-tags=" + defaultTags(), "-run=^$", "-fuzz=^" + f.name + "$", fmt.Sprintf("-fuzztime=%dx", runs),
-			"-fuzzminimizetime=10x", f.pkg,
-		}})
-	}
-	return stages, err
-}
