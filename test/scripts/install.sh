@@ -140,7 +140,7 @@ case $target in
     need 'command -v podman && command -v runc' podman runc
     need 'command -v duplicity' duplicity
     test/scripts/conda.sh terraform terraform 'terraform-provider-aws>=6.46'
-    test/scripts/conda.sh packer packer=1.9 # the last release that includes the amazon plugin, which no registry has by itself
+    test/scripts/conda.sh packer packer=1.9 # later releases download the amazon plugin instead of including it
     test/scripts/conda.sh minio minio-server
     test/scripts/conda.sh mc minio-client
     test/scripts/conda.sh mailpit mailpit
