@@ -27,6 +27,7 @@ type link struct {
 	connected bool
 	answered  bool  // the copy has synced something on this connection
 	sent      int64 // how many of all appended bytes have been sent
+	maxLag    int64 // while it catches up for a change: how many bytes it may be behind; else 0
 	admit     bool  // the copy has everything that was synced and is to become a member
 }
 
@@ -140,7 +141,7 @@ func (k *link) serve(ctx context.Context, c *client, rep report) error {
 	behind, end := k.l.r.bytesFrom(cursor), k.l.r.appendedBytes()
 	k.l.mu.Lock()
 	k.member, k.acked, k.connected, k.sent, k.admit = rep.member, 0, true, end-behind, false
-	k.votes = k.votes || rep.member
+	k.votes, k.owes = k.votes || rep.member, k.l.flushed
 	k.l.broadcast()
 	k.l.mu.Unlock()
 	heard := make(chan error, 1)
@@ -306,13 +307,23 @@ type sender struct {
 	wire     *wire
 	cursor   uint64 // next record to send
 	asked    uint64 // the last requested sync
+	pending  uint64 // the oldest wanted sync that is not requested yet, if above asked
 	cut      uint64
 	admitted bool
 }
 
-// some sends the next frame, if there is anything to send.
+// some sends the next frame, if there is anything to send. Admission and cuts go first, because a busy writer always
+// has more records.
 func (o *sender) some(ctx context.Context, buf *[]byte) (bool, error) {
 	e := o.errands()
+	if e.admit && !o.admitted {
+		o.admitted = true
+		return true, o.wire.send(words(fAdmit))
+	}
+	if base := o.l.r.begin(); base > o.cut && base <= o.cursor {
+		o.cut = base
+		return true, o.wire.send(words(fCut, base))
+	}
 	if end := o.l.r.end(); o.cursor < end {
 		return true, o.records(ctx, buf, end-1, e.want)
 	}
@@ -320,18 +331,11 @@ func (o *sender) some(ctx context.Context, buf *[]byte) (bool, error) {
 		o.asked = e.want
 		return true, o.wire.send(words(fAppend, e.want))
 	}
-	if base := o.l.r.begin(); base > o.cut {
-		o.cut = base
-		return true, o.wire.send(words(fCut, base))
-	}
-	if e.admit && !o.admitted {
-		o.admitted = true
-		return true, o.wire.send(words(fAdmit))
-	}
 	return false, nil
 }
 
-// records sends some records. It adds the request to sync if the frame reaches the wanted record.
+// records sends some records. It adds a request to sync if the frame reaches the oldest wanted record: a copy that
+// trails a busy writer never reaches the newest.
 func (o *sender) records(ctx context.Context, buf *[]byte, last, want uint64) error {
 	b, n, err := o.l.r.chunk(recordFrame(*buf, 0), o.cursor, last, chunkSize)
 	*buf = b
@@ -345,9 +349,12 @@ func (o *sender) records(ctx context.Context, buf *[]byte, last, want uint64) er
 		*buf = nil // release the memory after a large record
 	}
 	o.cursor += uint64(n)
-	if want > o.asked && want < o.cursor {
-		binary.LittleEndian.PutUint64(b[frameHeader:], want)
-		o.asked = want
+	if o.pending <= o.asked {
+		o.pending = want
+	}
+	if o.pending > o.asked && o.pending < o.cursor {
+		o.asked = min(want, o.cursor-1)
+		binary.LittleEndian.PutUint64(b[frameHeader:], o.asked)
 	}
 	if err := o.wire.send(seal(b, fAppend)); err != nil {
 		return err

@@ -93,9 +93,9 @@ type Log struct {
 
 // voter is what an owner knows about one copy.
 type voter struct {
-	votes  bool // its syncs count for the majority
-	member bool // it is durably a member: see report
-	fresh  bool // a change is filling it, so none of its syncs has counted yet
+	votes  bool   // its syncs count for the majority
+	member bool   // it is durably a member: see report
+	owes   uint64 // what was flushed when it last connected
 	acked  uint64
 	since  time.Time // time of its last progress while a sync is outstanding or it is down; else zero
 	cause  error     // why it is down, or was down the last time if it has not answered since
@@ -124,8 +124,9 @@ const (
 // Append adds a record and returns its position in this node's copy. The record is not yet synced and is still being
 // sent to the other copies. Append does not keep data.
 //
-// It never waits for a sync. While most of the reachable copies are far behind, each call is delayed by up to 20 ms. It
-// returns ErrFenced, ErrFailed, vfs.ErrNoSpace (nothing was added) or ErrClosed.
+// It never waits for a sync. While most of the reachable copies are far behind, each call is delayed by up to 20 ms, and by
+// up to 200 ms for a copy that Change is filling. It returns ErrFenced, ErrFailed, vfs.ErrNoSpace (nothing was added)
+// or ErrClosed.
 func (l *Log) Append(kind Kind, off, length int64, data []byte) (Position, error) {
 	if kind == opened || off < 0 || length < 0 || len(data) > MaxData || (len(data) > 0 && int64(len(data)) != length) {
 		return Position{}, fmt.Errorf("append kind %d, %d bytes at %d with %d bytes of data: out of range", kind, length, off, len(data))
@@ -346,7 +347,7 @@ func (l *Log) pace(added int64) {
 	if l.throttled.Add(added) < paceQuantum {
 		return
 	}
-	l.throttled.Store(0)
+	l.yield(l.throttled.Swap(0))
 	end := l.r.appendedBytes()
 	l.mu.Lock()
 	lag, changed := l.lag(end), l.changed

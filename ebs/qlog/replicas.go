@@ -70,10 +70,10 @@ func (l *Log) members(nodes []fsm.NodeID) (n int) {
 	return n
 }
 
-// due reports whether a copy is to become a member: it has everything that was flushed. A fresh copy need not, because
-// none of its syncs has counted, so it cannot have forgotten anything. The caller holds the lock.
+// due reports whether a copy is to become a member: it has every record whose flush can have counted on a sync that
+// the copy has forgotten. The caller holds the lock.
 func (l *Log) due(v *voter) bool {
-	return !v.member && v.acked >= l.opened && (v.fresh || v.acked >= l.flushed)
+	return !v.member && v.acked >= max(l.opened, v.owes)
 }
 
 // lag returns how many bytes the slowest of the connected copies in the majority is behind. The caller holds the lock.
@@ -152,30 +152,18 @@ func (l *Log) fill(ctx context.Context, nodes []fsm.NodeID) error {
 		}
 		fresh = append(fresh, node)
 		if node == l.cfg.Self {
-			l.voting = voter{fresh: true}
+			l.voting = voter{}
 			l.self.Store(true)
 			continue
 		}
 		k := newLink(l, node)
-		k.fresh = true
 		links = append(links, k)
 		l.follow(k, nil, report{})
 	}
 	l.peers.Store(&links)
 	l.mu.Unlock()
-	// While the first round copies the whole log, more is written. The second one copies that.
-	for range 2 {
-		l.askAll(l.wanted())
-		goal := l.Flushed()
-		err := l.await(ctx, func() bool {
-			return !slices.ContainsFunc(fresh, func(node fsm.NodeID) bool {
-				v := l.voterOf(node)
-				return !v.member || v.acked < goal
-			})
-		})
-		if err != nil {
-			return l.unfilled(fresh, err)
-		}
+	if err := l.catchUp(ctx, fresh); err != nil {
+		return l.unfilled(fresh, err)
 	}
 	return nil
 }
@@ -202,10 +190,6 @@ func (l *Log) unfilled(fresh []fsm.NodeID, err error) error {
 func (l *Log) joint(ctx context.Context, nodes []fsm.NodeID) error {
 	l.mu.Lock()
 	l.next = slices.Clone(nodes)
-	l.voting.fresh = false
-	for _, k := range l.links() {
-		k.fresh = false
-	}
 	l.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, joinTime)
 	defer cancel()
