@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ type DiskSpec struct {
 	Leaving bool // it gets no new shards, and gives its own to the others
 	// FS has the directory; Config.FS by default.
 	FS vfs.FS
+
+	hangsAfter time.Duration // Config.HangsAfter by default
 }
 
 // same reports whether two describe the same disk, or the same place for one.
@@ -158,7 +161,8 @@ func (s *Store) openDrive(spec DiskSpec) error {
 	if spec.FS == nil {
 		spec.FS = s.cfg.FS
 	}
-	d := &drive{DiskSpec: spec, watch: vfs.NewWatch(spec.FS, s.cfg.HangsAfter), buried: &s.local.buried}
+	spec.hangsAfter = cmp.Or(spec.hangsAfter, s.cfg.HangsAfter)
+	d := &drive{DiskSpec: spec, watch: vfs.NewWatch(spec.FS, spec.hangsAfter), buried: &s.local.buried}
 	if spec.Leaving {
 		d.state.Store(driveLeaves)
 	}
@@ -173,7 +177,7 @@ func (s *Store) openDrive(spec DiskSpec) error {
 	}
 	var err error
 	if len(s.cfg.Disks) > 1 {
-		d.disk, err = openUnlessHung(d.watch, s.cfg.HangsAfter*hangsAtStart, open)
+		d.disk, err = openUnlessHung(d.watch, spec.hangsAfter*hangsAtStart, open)
 	} else {
 		d.disk, err = open()
 	}

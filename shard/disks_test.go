@@ -23,7 +23,9 @@ type several struct {
 	fail   []error // what every change returns
 }
 
-func withDisks(t *testing.T, nodes, disks int) (*rig, *several) {
+// withDisks gives one node several disks. Only those in hanging have a short limit for hangs, because a busy host
+// stalls healthy ones for that long.
+func withDisks(t *testing.T, nodes, disks int, hanging ...int) (*rig, *several) {
 	x := &several{node: "n-b", fail: make([]error, disks)}
 	for i := range disks {
 		x.disks, x.freeze = append(x.disks, vfs.NewMem(1<<30)), append(x.freeze, &vfs.Freezer{})
@@ -31,12 +33,15 @@ func withDisks(t *testing.T, nodes, disks int) (*rig, *several) {
 	}
 	r := newRig(t, nodes, func(r *rig) {
 		r.tune = func(c *Config) {
-			c.HangsAfter, c.LostAfter, c.SegmentSize = 200*time.Millisecond, 300*time.Millisecond, 1<<20
+			c.LostAfter, c.SegmentSize = 300*time.Millisecond, 1<<20
 			if c.Node != x.node {
 				return
 			}
 			for i := range disks {
 				c.Disks = append(c.Disks, x.spec(i))
+			}
+			for _, i := range hanging {
+				c.Disks[i].hangsAfter = 200 * time.Millisecond
 			}
 		}
 	})
@@ -152,7 +157,11 @@ func TestALostDiskCostsOnlyItsShardsAndIsRepairedAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // each waits for the looks at the disks
-			r, x := withDisks(t, 3, 3)
+			var hanging []int
+			if name == "hangs" {
+				hanging = []int{1}
+			}
+			r, x := withDisks(t, 3, 3, hanging...)
 			o := x.fill(0, 30)
 			kept := x.records(0)
 			r.run()
@@ -174,6 +183,34 @@ func TestALostDiskCostsOnlyItsShardsAndIsRepairedAlone(t *testing.T) {
 			r.checkAll(o, x.node)
 		})
 	}
+}
+
+// A handoff and a repair can bring the same shard at the same time.
+func TestConcurrentWritesOfAShardUseOneDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, x := withDisks(t, 3, 3)
+		ref := r.put("n-a", "key", random(1, 5000))
+		s := x.store()
+		if err := s.local.delete(t.Context(), []Deletion{{Ref: ref, Shard: s.shardOf(ref)}}); err != nil {
+			t.Fatal(err)
+		}
+		for _, disk := range x.freeze {
+			disk.Hang()
+		}
+		for range 2 {
+			go func() {
+				if _, err := s.RepairBlob(t.Context(), ref); err != nil {
+					t.Error(err)
+				}
+			}()
+			synctest.Wait()
+		}
+		for _, disk := range x.freeze {
+			disk.Thaw()
+		}
+		synctest.Wait()
+		r.complete()
+	})
 }
 
 func TestNothingIsWrittenBelowAMissingMount(t *testing.T) {

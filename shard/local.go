@@ -22,6 +22,8 @@ type local struct {
 
 	buried burials
 
+	placing sync.Map // the first slot of each shard that is being placed, with a channel that closes afterwards
+
 	changing sync.Mutex // held while drives is replaced
 	drives   atomic.Pointer[[]*drive]
 }
@@ -121,6 +123,13 @@ func (l *local) putAll(ctx context.Context, all []*Put) error {
 
 // putBeside is like put, but does not use one of the disks.
 func (l *local) putBeside(ctx context.Context, p *Put, not *drive) error {
+	if p.seq == 0 && len(l.all()) > 1 {
+		release, err := l.claim(ctx, slotOf(p.id, p.shard, 0))
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
 	for {
 		d, fresh, err := l.place(p, not)
 		if err != nil {
@@ -133,6 +142,23 @@ func (l *local) putBeside(ctx context.Context, p *Put, not *drive) error {
 		// A new shard can go to another disk. This one is not chosen again: it refuses, or has no room.
 		if errors.Is(err, ErrDiskFull) {
 			d.room.Store(0)
+		}
+	}
+}
+
+// claim waits until no other write is placing the shard. A handoff and a repair can bring it at the same time, and
+// would choose different disks.
+func (l *local) claim(ctx context.Context, first slot) (release func(), err error) {
+	placed := make(chan struct{})
+	for {
+		other, taken := l.placing.LoadOrStore(first, placed)
+		if !taken {
+			return func() { l.placing.Delete(first); close(placed) }, nil
+		}
+		select {
+		case <-other.(chan struct{}):
+		case <-ctx.Done():
+			return nil, ctx.Err()
 		}
 	}
 }
