@@ -116,17 +116,15 @@ func (t *Tunnels) Run(ctx context.Context) error {
 		work.Go(func() {
 			defer supervise.Recover(ctx, "instance-connect")
 			defer conn.Close()
-			stop := context.AfterFunc(ctx, func() { conn.Close() })
-			defer stop()
 			t.serve(ctx, conn)
 		})
 	}
 }
 
 func (t *Tunnels) serve(ctx context.Context, conn net.Conn) {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	handshake, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	stop := context.AfterFunc(handshake, func() { conn.Close() })
 	defer stop()
 	line, err := readLine(conn)
 	if err != nil {
@@ -137,7 +135,7 @@ func (t *Tunnels) serve(ctx context.Context, conn net.Conn) {
 	if _, err := fmt.Sscanf(line, "%s %s", &id, &endpoint); err != nil {
 		return
 	}
-	guest, err := t.cfg.Local(ctx, id, endpoint)
+	guest, err := t.cfg.Local(handshake, id, endpoint)
 	if err != nil {
 		fmt.Fprintf(conn, "%s\n", strings.ReplaceAll(err.Error(), "\n", "; ")) // the client may be gone
 		return
@@ -146,5 +144,7 @@ func (t *Tunnels) serve(ctx context.Context, conn net.Conn) {
 	if _, err := io.WriteString(conn, "ok\n"); err != nil || !stop() {
 		return
 	}
+	// After the client has closed its side, only the guest's is read, and a guest that has halted never closes that.
+	defer context.AfterFunc(ctx, func() { conn.Close(); guest.Close() })()
 	carry.Both(conn, bufio.NewReaderSize(conn, 32<<10), guest)
 }
