@@ -62,7 +62,7 @@ func (s *Service) deleteFleet(ctx context.Context, c *principal.Caller, id strin
 	var live []fsm.Instance
 	err := s.Steps.Change(ctx, func(d *fsm.Draft) error {
 		v := d.View()
-		found, err := owned(v, &fsm.Fleets, c, []string{id})
+		found, err := owned(v, fsm.Fleets, c, []string{id})
 		if err != nil {
 			return err
 		}

@@ -33,7 +33,7 @@ func (s *Service) DescribeFleets(
 	rows, next, err := operation.List(ctx, s.Steps, in, operation.Listing[types.FleetData]{
 		Filters: fleetFilters, Key: func(x types.FleetData) string { return *x.FleetId },
 		Rows: func(v *fsm.View) (rows []types.FleetData, err error) {
-			all, err := owned(v, &fsm.Fleets, c, in.FleetIds)
+			all, err := owned(v, fsm.Fleets, c, in.FleetIds)
 			for _, x := range all {
 				row, err := s.fleetOut(v, &x)
 				if err != nil {

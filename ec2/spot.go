@@ -224,7 +224,7 @@ func (s *Service) CancelSpotInstanceRequests(
 	}
 	out := &sdk.CancelSpotInstanceRequestsOutput{}
 	return out, s.Decide(ctx, in.DryRun, func(d *fsm.Draft) error {
-		all, err := owned(d.View(), &fsm.SpotRequests, c, in.SpotInstanceRequestIds)
+		all, err := owned(d.View(), fsm.SpotRequests, c, in.SpotInstanceRequestIds)
 		out.CancelledSpotInstanceRequests = nil
 		for _, x := range all {
 			if x.State != fsm.SpotClosed && x.State != fsm.SpotCancelled {

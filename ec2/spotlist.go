@@ -128,7 +128,7 @@ func (s *Service) DescribeSpotInstanceRequests(
 	rows, next, err := operation.List(ctx, s.Steps, in, operation.Listing[spotRow]{
 		Filters: spotRequestFilters, Key: func(r spotRow) string { return string(r.ID) },
 		Rows: func(v *fsm.View) (rows []spotRow, err error) {
-			all, err := owned(v, &fsm.SpotRequests, c, in.SpotInstanceRequestIds)
+			all, err := owned(v, fsm.SpotRequests, c, in.SpotInstanceRequestIds)
 			for _, x := range all {
 				r, err := s.newSpotRow(v, x)
 				if err != nil {

@@ -38,8 +38,8 @@ func keyOfAccessKey(account AccountID, user EntityID, id AccessKeyID) accessKeyK
 }
 
 var (
-	accessKeys      = Table[accessKeyKey, AccessKey]{Name: "iam-access-key"}
-	accessKeyOwners = Table[AccessKeyID, accessKeyOwner]{Name: "iam-access-key-owner"}
+	accessKeys      = NewTable(Schema[accessKeyKey, AccessKey]{Name: "iam-access-key"})
+	accessKeyOwners = NewTable(Schema[AccessKeyID, accessKeyOwner]{Name: "iam-access-key-owner"})
 )
 
 // AccessKeyByID returns the key with that id, in whatever account it is.

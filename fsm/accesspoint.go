@@ -20,13 +20,13 @@ type AccessPoint struct {
 }
 
 // AccessPoints are keyed by AccessPointKey.
-var AccessPoints = Table[string, AccessPoint]{
+var AccessPoints = NewTable(Schema[string, AccessPoint]{
 	Name: "access-point", Watch: watchAccessPoint,
 	Indexes: []TableIndex[AccessPoint]{
 		{ByBucket, func(x *AccessPoint) []string { return under(x.Bucket) }},
 		{ByName, func(x *AccessPoint) []string { return []string{x.Alias} }},
 	},
-}
+})
 
 // AccessPointKey returns the key of an access point, or with an empty name the prefix of an account's.
 func AccessPointKey(account AccountID, name string) string { return Key(string(account), name) }
@@ -85,7 +85,7 @@ func HasAccessPoints(v *View, bucket BucketName, owner AccountID) bool {
 }
 
 // AccountBlocks have the restrictions on public access to all buckets and access points of an account.
-var AccountBlocks = Table[AccountID, PublicAccessBlock]{Name: "account-public-access-block", Watch: watchAccountBlock}
+var AccountBlocks = NewTable(Schema[AccountID, PublicAccessBlock]{Name: "account-public-access-block", Watch: watchAccountBlock})
 
 // And returns the restrictions of both.
 func (b PublicAccessBlock) And(other PublicAccessBlock) PublicAccessBlock {

@@ -49,7 +49,7 @@ type Account struct {
 	EventKeys uint64 `cbor:"6,keyasint,omitempty"`
 }
 
-var accounts = Table[AccountID, Account]{Name: "account", Watch: watchAccount}
+var accounts = NewTable(Schema[AccountID, Account]{Name: "account", Watch: watchAccount})
 
 func watchAccount(w *Writer, id AccountID, old, now *Account) {
 	if old != nil && now != nil && old.Name == now.Name && old.Suspended == now.Suspended {
@@ -248,16 +248,17 @@ func records[K, V any](scan iter.Seq2[K, V]) (out []V) {
 
 // accountTables are the tables whose keys begin with the account that a record belongs to. Their records are deleted
 // with the account.
-var accountTables = []interface{ dropOf(*Writer, AccountID) }{
-	&quotas, &clientTokens, &auditEvents, &openCalls, &lastUses, &accountSettings,
-	&users.records, &users.names, &groups.records, &groups.names, &roles.records, &roles.names, &profiles.records, &profiles.names,
-	&policies.records, &policies.names, &policyVersions, &groupsOfUser, &usersOfGroup, &inlinePolicies, &attachments, &attachedTo, &boundaryOf,
-	&policyUses, &profilesOfRole, &accessKeys, &loginProfiles, &userCredentials, &mfaDevices, &userMFA, &oidcProviders, &samlProviders,
-	&serverCertificates, &jobs, &tokenIssuers, &DeclinedNetworks,
-	&HostedZones, &RecordSets, &ZoneChanges, &KeyRings, &EBSSettingsOf, &EC2SettingsOf, &resourceTags,
-	&AccessPoints, &AccountBlocks,
-	&ReplicationTargets,
-	&DelegationSets, &DNSHealthChecks, &AccountCAs, &CertificateOrders, &ScalingMessages, &LogPolicies,
+var accountTables = []*rawTable{
+	quotas.raw, clientTokens.raw, auditEvents.raw, openCalls.raw, lastUses.raw, accountSettings.raw,
+	users.records.raw, users.names.raw, groups.records.raw, groups.names.raw, roles.records.raw, roles.names.raw,
+	profiles.records.raw, profiles.names.raw, policies.records.raw, policies.names.raw, policyVersions.raw,
+	groupsOfUser.raw, usersOfGroup.raw, inlinePolicies.raw, attachments.raw, attachedTo.raw, boundaryOf.raw,
+	policyUses.raw, profilesOfRole.raw, accessKeys.raw, loginProfiles.raw, userCredentials.raw, mfaDevices.raw,
+	userMFA.raw, oidcProviders.raw, samlProviders.raw, serverCertificates.raw, jobs.raw, tokenIssuers.raw,
+	DeclinedNetworks.raw, HostedZones.raw, RecordSets.raw, ZoneChanges.raw, KeyRings.raw, EBSSettingsOf.raw,
+	EC2SettingsOf.raw, resourceTags.raw, AccessPoints.raw, AccountBlocks.raw, ReplicationTargets.raw,
+	DelegationSets.raw, DNSHealthChecks.raw, AccountCAs.raw, CertificateOrders.raw, ScalingMessages.raw,
+	LogPolicies.raw,
 }
 
 // Valid reports whether the id is 12 digits.

@@ -26,8 +26,8 @@ type PasswordPolicy struct {
 }
 
 var (
-	accountSettings = Table[AccountID, AccountSettings]{Name: "iam-account-settings", Watch: watchSettings}
-	accountAliases  = Table[string, aliasOwner]{Name: "iam-account-alias"}
+	accountSettings = NewTable(Schema[AccountID, AccountSettings]{Name: "iam-account-settings", Watch: watchSettings})
+	accountAliases  = NewTable(Schema[string, aliasOwner]{Name: "iam-account-alias"})
 )
 
 // aliasOwner maps an alias to its account.

@@ -104,7 +104,7 @@ type BucketAccess struct {
 }
 
 // BucketAccesses are keyed by the bucket's name. Older buckets have none until it is changed.
-var BucketAccesses = Table[BucketName, BucketAccess]{Name: "bucket-access", Watch: watchBucketAccess}
+var BucketAccesses = NewTable(Schema[BucketName, BucketAccess]{Name: "bucket-access", Watch: watchBucketAccess})
 
 // AccountNamed returns the account with a canonical user id.
 func AccountNamed(v *View, canonical string) (Account, bool) {

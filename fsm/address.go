@@ -39,13 +39,13 @@ type AddressTransfer struct {
 func (x *Address) Disassociate() { x.Association, x.Interface, x.Private = "", "", "" }
 
 // Addresses has the Elastic IP addresses of all accounts, and the addresses that are lent to instances.
-var Addresses = Table[string, Address]{
+var Addresses = NewTable(Schema[string, Address]{
 	Name: "elastic-ip", Owner: addressOwner, ID: func(x *Address) string { return string(x.ID) },
 	Is: Resource{
 		Type: "elastic-ip", Prefix: "eipalloc", Service: "ec2", Trail: "AWS::EC2::EIP", Quota: QuotaAddresses, Event: "Elastic IP",
 	},
 	Indexes: []TableIndex[Address]{{ByInterface, func(x *Address) []string { return under(x.Interface) }}},
-}
+})
 
 // disassociateAddresses keeps the account's addresses when their interface, or the private address there, is removed. An address that was
 // lent goes back to its pool.
@@ -92,7 +92,7 @@ func (x *AddressPool) Contains(a netip.Addr) bool {
 }
 
 // AddressPools has the public addresses that accounts can allocate.
-var AddressPools = Table[string, AddressPool]{Name: "address-pool"}
+var AddressPools = NewTable(Schema[string, AddressPool]{Name: "address-pool"})
 
 // PoolOf returns the pool that contains an address.
 func PoolOf(v *View, address netip.Addr) (AddressPool, bool) {

@@ -37,12 +37,12 @@ type AlarmEvent struct {
 
 var (
 	// Alarms has the alarms of all accounts. The key is AlarmKey.
-	Alarms = Table[string, Alarm]{
+	Alarms = NewTable(Schema[string, Alarm]{
 		Name: "alarm", Owner: func(x *Alarm) AccountID { return x.Account }, ID: func(x *Alarm) string { return string(x.ID) }, Watch: watchAlarm,
 		Is: Resource{Type: "alarm", Prefix: "alarm", Service: "cloudwatch", Quota: "alarms", Limit: 5000, Trail: "AWS::CloudWatch::Alarm"},
-	}
+	})
 	// AlarmEvents has the histories of all alarms.
-	AlarmEvents = Table[string, AlarmEvent]{Name: "alarm-event"}
+	AlarmEvents = NewTable(Schema[string, AlarmEvent]{Name: "alarm-event"})
 )
 
 // AlarmKey returns the key of an account's alarm.

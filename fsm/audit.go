@@ -53,7 +53,7 @@ func keyOfAudit(account AccountID, index uint64, place int) auditKey {
 	return auditKey(Key(string(account), fmt.Sprintf("%016x%04x", index, place)))
 }
 
-var auditEvents = Table[auditKey, AuditEvent]{Name: "audit", Watch: watchAudit}
+var auditEvents = NewTable(Schema[auditKey, AuditEvent]{Name: "audit", Watch: watchAudit})
 
 func watchAudit(w *Writer, _ auditKey, old, now *AuditEvent) {
 	e := either(old, now)
@@ -255,7 +255,7 @@ type leadership struct {
 	Term uint64 `cbor:"2,keyasint"`
 }
 
-var leaderships = Table[GroupID, leadership]{Name: "leadership", Watch: watchLeadership}
+var leaderships = NewTable(Schema[GroupID, leadership]{Name: "leadership", Watch: watchLeadership})
 
 func watchLeadership(w *Writer, id GroupID, old, now *leadership) {
 	if now == nil || old != nil && old.Node == now.Node {

@@ -87,7 +87,7 @@ const BackupSecret = "backup-place"
 const backupKey = "cluster"
 
 // BackupPlans has the plan.
-var BackupPlans = Table[string, BackupPlan]{Name: "backup-plan"}
+var BackupPlans = NewTable(Schema[string, BackupPlan]{Name: "backup-plan"})
 
 // BackupPlanOf returns the plan, or an empty one.
 func BackupPlanOf(v *View) BackupPlan {
@@ -127,18 +127,18 @@ func (c *Refound) Check(v *View) error {
 // Record removes the members and tokens of the old cluster. The places for objects keep the names of the old nodes until new ones take them.
 func (c *Refound) Record(w *Writer) {
 	cluster, _ := TheCluster(&w.View)
-	for _, id := range keysOf(&w.View, &Members) {
+	for _, id := range keysOf(&w.View, Members) {
 		dropMember(w, id)
 	}
-	for _, id := range keysOf(&w.View, &HostLeases) {
+	for _, id := range keysOf(&w.View, HostLeases) {
 		if x, _ := HostLeases.Get(&w.View, id); x.Terms != nil { // no guest of the old cluster is taken over
 			HostLeases.Delete(w, id)
 		}
 	}
-	for _, id := range keysOf(&w.View, &Tokens) {
+	for _, id := range keysOf(&w.View, Tokens) {
 		Tokens.Delete(w, id)
 	}
-	for _, kind := range keysOf(&w.View, &KeyRotations) {
+	for _, kind := range keysOf(&w.View, KeyRotations) {
 		if kind != KeySeal { // the new cluster has new keys, but for those that its records are sealed with
 			KeyRotations.Delete(w, kind)
 		}
@@ -155,17 +155,17 @@ func (c *Refound) Record(w *Writer) {
 			IndexRepairs.Put(w, theCluster, IndexRepair{Step: RepairSpans})
 		}
 	}
-	for _, id := range keysOf(&w.View, &Instances) {
+	for _, id := range keysOf(&w.View, Instances) {
 		c.rehome(w, id)
 	}
-	for _, key := range keysOf(&w.View, &DBInstances) {
+	for _, key := range keysOf(&w.View, DBInstances) {
 		// RDS would start a new guest at once, before the volume's data is back.
 		if x, _ := DBInstances.Get(&w.View, key); x.Status != DBStopped && x.Status != DBDeleting {
 			x.Status = DBStopping
 			DBInstances.Put(w, key, x)
 		}
 	}
-	for _, id := range keysOf(&w.View, &Volumes) {
+	for _, id := range keysOf(&w.View, Volumes) {
 		x, _ := Volumes.Get(&w.View, id)
 		// The logs are lost. So the volume is one like a new clone, of its content at the last checkpoint.
 		x.Map.Seq, x.Replicas, x.Owner, x.Dirty, x.Move = 0, []NodeID{c.Member.ID}, "", false, nil
@@ -216,12 +216,4 @@ func ReadCopy(m *Machine, r io.Reader) (index uint64, err error) {
 	}
 	err = m.Restore(io.NopCloser(r))
 	return m.Applied(), err
-}
-
-// Count returns the number of a table's records. It decodes none.
-func (t *Table[K, V]) Count(v *View) (n int) {
-	for range v.scan(t.Name, nil, nil) {
-		n++
-	}
-	return n
 }

@@ -18,15 +18,15 @@ type LostHost struct {
 
 var (
 	// BalancerPlacements is empty before level 3.
-	BalancerPlacements = Table[InterfaceID, BalancerPlacement]{
+	BalancerPlacements = NewTable(Schema[InterfaceID, BalancerPlacement]{
 		Name: "balancer-placement",
 		Indexes: []TableIndex[BalancerPlacement]{
 			{ByVPC, func(x *BalancerPlacement) []string { return under(x.VPC) }},
 			{ByNode, func(x *BalancerPlacement) []string { return under(x.Node) }},
 		},
-	}
+	})
 	// LostHosts is maintained only while the cluster has load balancers.
-	LostHosts = Table[NodeID, LostHost]{Name: "lost-host"}
+	LostHosts = NewTable(Schema[NodeID, LostHost]{Name: "lost-host"})
 )
 
 // HostsBalancers reports whether an interface of a load balancer is placed on a node.

@@ -72,13 +72,13 @@ type JobReport struct {
 
 var (
 	// BatchJobs are the jobs of all accounts.
-	BatchJobs = Table[BatchJobID, BatchJob]{
+	BatchJobs = NewTable(Schema[BatchJobID, BatchJob]{
 		Name: "batch-job", Owner: func(x *BatchJob) AccountID { return x.Account }, Watch: watchBatchJob,
 		Given: func(x *BatchJob) bool { return x.State.Over() }, // nobody can remove it before its time
 		Is:    Resource{Type: "job", Prefix: "job", Service: "s3", Quota: "batch-jobs", Limit: 10_000},
-	}
+	})
 	// JobReports has the files with results of all jobs. The key is JobReportKey. They are removed with their job.
-	JobReports = Table[string, JobReport]{Name: "batch-job-report"}
+	JobReports = NewTable(Schema[string, JobReport]{Name: "batch-job-report"})
 )
 
 // JobReportKey returns the key of a job's report file. Files sort by number.

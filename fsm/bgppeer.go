@@ -11,7 +11,7 @@ type BGPPeer struct {
 }
 
 // BGPPeers has the routers that nodes announce addresses to.
-var BGPPeers = Table[string, BGPPeer]{Name: "bgp-peer"}
+var BGPPeers = NewTable(Schema[string, BGPPeer]{Name: "bgp-peer"})
 
 // PasswordContext binds the sealed password to its peer.
 func (x *BGPPeer) PasswordContext() string { return "bgp-peer/" + x.Address }

@@ -46,11 +46,11 @@ type Garbage struct {
 }
 
 var (
-	owedTable = Table[blobKey, OwedShards]{Name: "owed"}
+	owedTable = NewTable(Schema[blobKey, OwedShards]{Name: "owed"})
 	// owedByNode has a row for each blob and each node that lacks a shard of it. The key is the node, a zero byte and
 	// the blob's id.
-	owedByNode   = Table[string, struct{}]{Name: "owed-by-node"}
-	garbageTable = Table[blobKey, Garbage]{Name: "garbage"}
+	owedByNode   = NewTable(Schema[string, struct{}]{Name: "owed-by-node"})
+	garbageTable = NewTable(Schema[blobKey, Garbage]{Name: "garbage"})
 )
 
 func owedByNodeKey(node NodeID, id BlobID) string { return Key(string(node), string(id[:])) }

@@ -28,10 +28,10 @@ type Bucket struct {
 }
 
 // Buckets are keyed by name.
-var Buckets = Table[BucketName, Bucket]{
+var Buckets = NewTable(Schema[BucketName, Bucket]{
 	Name: "bucket", Watch: watchBucket, Owner: func(x *Bucket) AccountID { return x.Owner },
 	Is: Resource{Type: "bucket", Service: "s3", Trail: "AWS::S3::Bucket", Quota: QuotaBuckets},
-}
+})
 
 var bucketKinds = []KindEntry{
 	{300, Control, func() Command { return new(CreateBucket) }},

@@ -26,7 +26,7 @@ func (k BucketConfigKey) Split() (bucket BucketName, operation, id string) {
 }
 
 // BucketConfigs has the configurations of all buckets.
-var BucketConfigs = Table[BucketConfigKey, BucketConfig]{Name: "bucket-config", Watch: watchBucketConfig}
+var BucketConfigs = NewTable(Schema[BucketConfigKey, BucketConfig]{Name: "bucket-config", Watch: watchBucketConfig})
 
 // dropBucketConfigs removes all configurations of a bucket.
 func dropBucketConfigs(w *Writer, name BucketName) {

@@ -10,7 +10,7 @@ type BucketPolicy struct {
 }
 
 // BucketPolicies are keyed by the bucket's name.
-var BucketPolicies = Table[BucketName, BucketPolicy]{Name: "bucket-policy", Watch: watchBucketPolicy}
+var BucketPolicies = NewTable(Schema[BucketName, BucketPolicy]{Name: "bucket-policy", Watch: watchBucketPolicy})
 
 // Now returns Text with the present names of the users and roles in it: see Role.TrustNow.
 func (p BucketPolicy) Now(v *View) string { return calledNow(v, p.Text, p.Trusted) }
@@ -26,7 +26,7 @@ type PublicAccessBlock struct {
 }
 
 // PublicAccessBlocks are keyed by the bucket's name.
-var PublicAccessBlocks = Table[BucketName, PublicAccessBlock]{Name: "bucket-public-access-block", Watch: watchPublicAccessBlock}
+var PublicAccessBlocks = NewTable(Schema[BucketName, PublicAccessBlock]{Name: "bucket-public-access-block", Watch: watchPublicAccessBlock})
 
 // SetPublicAccessBlock replaces or removes a bucket's PublicAccessBlock.
 type SetPublicAccessBlock struct {

@@ -11,7 +11,7 @@ type BucketSettings struct {
 }
 
 // BucketSettingsOf is keyed by the bucket's name.
-var BucketSettingsOf = Table[BucketName, BucketSettings]{Name: "bucket-settings", Watch: watchBucketSettings}
+var BucketSettingsOf = NewTable(Schema[BucketName, BucketSettings]{Name: "bucket-settings", Watch: watchBucketSettings})
 
 // SetBucketSetting replaces one setting of a bucket.
 type SetBucketSetting struct {

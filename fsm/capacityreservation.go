@@ -39,14 +39,14 @@ type HeldRoom struct {
 }
 
 // CapacityReservations is the table of capacity reservations. What they hold free counts as used on its node.
-var CapacityReservations = Table[CapacityReservationID, CapacityReservation]{
+var CapacityReservations = NewTable(Schema[CapacityReservationID, CapacityReservation]{
 	Name: "capacity-reservation", Watch: watchReservation, Owner: func(x *CapacityReservation) AccountID { return x.Account },
 	Is: Resource{
 		Type: "capacity-reservation", Prefix: "cr", Service: "ec2", Trail: "AWS::EC2::CapacityReservation", Quota: "capacity-reservations", Limit: 1_000,
 		Event: "Capacity Reservation",
 	},
 	Indexes: []TableIndex[CapacityReservation]{{ByState, func(x *CapacityReservation) []string { return under(x.State) }}},
-}
+})
 
 func watchReservation(w *Writer, _ CapacityReservationID, old, now *CapacityReservation) {
 	hold := func(x *CapacityReservation, sign int) {

@@ -70,15 +70,15 @@ type CertificateOrder struct {
 
 // Tables of ACM.
 var (
-	Certificates = Table[CertificateID, Certificate]{
+	Certificates = NewTable(Schema[CertificateID, Certificate]{
 		Name: "certificate", Owner: func(x *Certificate) AccountID { return x.Account }, Watch: tellCertificate,
 		Is: Resource{
 			Type: "certificate", Prefix: "cert", Service: "acm", Quota: "certificates", Limit: 2500,
 			Trail: "AWS::CertificateManager::Certificate",
 		},
-	}
-	AccountCAs        = Table[AccountID, AccountCA]{Name: "account-ca"}
-	CertificateOrders = Table[AccountID, CertificateOrder]{Name: "certificate-order"}
+	})
+	AccountCAs        = NewTable(Schema[AccountID, AccountCA]{Name: "account-ca"})
+	CertificateOrders = NewTable(Schema[AccountID, CertificateOrder]{Name: "certificate-order"})
 )
 
 // CertificateIDOf returns the id in a certificate's ARN.

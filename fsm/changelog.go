@@ -98,20 +98,19 @@ func (v *View) ChangesSince(index uint64) (changes []Change, ok bool) {
 }
 
 // note adds a change to the transaction's. old is nil for a new record, and now is nil for a removed one.
-func (t *Table[K, V]) note(w *Writer, key K, old, now *V) {
+func (t *rawTable) note(w *Writer, key string, old, now any) {
 	if w.changes == nil {
 		return
 	}
-	c := Change{Table: t.Name, Key: string(key)}
-	indexes := t.indexes()
-	c.values = make([]IndexValue, 0, len(indexes))
-	for _, ix := range indexes {
-		for _, x := range []*V{old, now} {
+	c := Change{Table: t.name, Key: key}
+	c.values = make([]IndexValue, 0, len(t.indexes))
+	for _, ix := range t.indexes {
+		for _, x := range []any{old, now} {
 			if x == nil {
 				continue
 			}
-			for _, value := range ix.Of(x) {
-				c.values = append(c.values, IndexValue{ix.Name, value})
+			for _, value := range ix.of(x) {
+				c.values = append(c.values, IndexValue{ix.name, value})
 			}
 		}
 	}

@@ -5,11 +5,6 @@ import (
 	"strings"
 )
 
-// AnyTable is a table with records of any type.
-type AnyTable interface{ name() string }
-
-func (t Table[K, V]) name() string { return t.Name }
-
 // These tables are private, but other packages wait for their changes.
 var (
 	AccountTable  AnyTable = accounts

@@ -11,7 +11,7 @@ type Chunk struct {
 }
 
 // chunks are keyed by the lineage, a zero byte and the blob's id.
-var chunks = Table[string, Chunk]{Name: "chunk"}
+var chunks = NewTable(Schema[string, Chunk]{Name: "chunk"})
 
 func chunkKey(lineage string, id BlobID) string { return Key(lineage, string(id[:])) }
 

@@ -102,12 +102,12 @@ type Token struct {
 
 // Tables of the control group.
 var (
-	clusters = Table[string, Cluster]{Name: "cluster"}
-	Members  = Table[NodeID, Member]{
+	clusters = NewTable(Schema[string, Cluster]{Name: "cluster"})
+	Members  = NewTable(Schema[NodeID, Member]{
 		Name: "members", Watch: watchMember,
 		Indexes: []TableIndex[Member]{{ByZone, func(x *Member) []string { return []string{zoneMark + x.Zone} }}},
-	}
-	Tokens = Table[string, Token]{Name: "tokens"}
+	})
+	Tokens = NewTable(Schema[string, Token]{Name: "tokens"})
 )
 
 const theCluster = "cluster"

@@ -48,9 +48,9 @@ func (c UserCredential) key() userPartKey {
 	return keyOfUserPart(c.Account, c.User, string(c.Type), c.ID)
 }
 
-var userCredentials = Table[userPartKey, UserCredential]{
+var userCredentials = NewTable(Schema[userPartKey, UserCredential]{
 	Name: "iam-credential", Watch: watchOwned[userPartKey]("Credential", func(c UserCredential) (AccountID, EntityID, string) { return c.Account, c.User, c.ID }),
-}
+})
 
 // CredentialOf returns a credential of a user.
 func CredentialOf(v *View, account AccountID, user EntityID, kind CredentialType, id string) (UserCredential, bool) {

@@ -104,13 +104,13 @@ type KeyAlias struct {
 
 var (
 	// CustomerKeys has the keys of all accounts.
-	CustomerKeys = Table[CustomerKeyID, CustomerKey]{
+	CustomerKeys = NewTable(Schema[CustomerKeyID, CustomerKey]{
 		Name: "customer-key", Owner: func(x *CustomerKey) AccountID { return x.Account }, Watch: watchCustomerKey,
 		ID: func(x *CustomerKey) string { return "kms-" + string(x.ID) }, // ids of resources tell their type
 		Is: Resource{Type: "key", Prefix: "kms", Service: "kms", Quota: "kms-keys", Limit: 100_000},
-	}
+	})
 	// KeyAliases has the aliases of all accounts. The key is KeyAliasKey.
-	KeyAliases = Table[string, KeyAlias]{Name: "key-alias"}
+	KeyAliases = NewTable(Schema[string, KeyAlias]{Name: "key-alias"})
 )
 
 // KeyAliasKey returns the key of an account's alias.

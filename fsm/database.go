@@ -134,7 +134,7 @@ func (x *DBInstance) TokenContext() string    { return "db-token/" + x.ID }
 func (x *DBInstance) VerifierContext() string { return "db-verifier/" + x.ID }
 
 // DBInstances has the DB instances of all accounts. The key is DBResource.Key.
-var DBInstances = Table[string, DBInstance]{
+var DBInstances = NewTable(Schema[string, DBInstance]{
 	Name: "db-instance", Watch: countDBInstance,
 	Owner: func(x *DBInstance) AccountID { return x.Account }, ID: func(x *DBInstance) string { return x.ID },
 	Is: Resource{
@@ -145,7 +145,7 @@ var DBInstances = Table[string, DBInstance]{
 		{ByVPC, func(x *DBInstance) []string { return under(x.Config.VPC) }},
 		{ByName, func(x *DBInstance) []string { return under(x.dnsLabels()) }},
 	},
-}
+})
 
 // usage returns what a DB instance counts against its account's quotas for instances and volumes.
 func (x *DBInstance) usage() (vCPUs, gib int64) {
@@ -194,7 +194,7 @@ func (d *Draft) reserve(account AccountID, quota string, more int64) error {
 }
 
 // DBInstanceByID returns the DB instance of any account with a resource ID.
-func DBInstanceByID(v *View, id string) (DBInstance, bool) { return firstByID(v, &DBInstances, id) }
+func DBInstanceByID(v *View, id string) (DBInstance, bool) { return firstByID(v, DBInstances, id) }
 
 func firstByID[V any](v *View, t *Table[string, V], id string) (x V, ok bool) {
 	if !strings.ContainsRune(id, 0) { // the separator of index keys

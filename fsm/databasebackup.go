@@ -40,23 +40,23 @@ func (x *DBBackup) SealContext() string { return "db-backup/" + x.ID }
 
 // Tables of snapshots and backups. The key is DBResource.Key.
 var (
-	DBSnapshots = Table[string, DBSnapshot]{
+	DBSnapshots = NewTable(Schema[string, DBSnapshot]{
 		Name:  "db-snapshot",
 		Owner: func(x *DBSnapshot) AccountID { return x.Account }, ID: func(x *DBSnapshot) string { return x.ID },
 		Is: Resource{Type: "db-snapshot", Prefix: "dbsnap", Service: "rds", Quota: "db-snapshots", Limit: 100},
-	}
-	DBBackups = Table[string, DBBackup]{
+	})
+	DBBackups = NewTable(Schema[string, DBBackup]{
 		Name:  "db-backup",
 		Owner: func(x *DBBackup) AccountID { return x.Account }, ID: func(x *DBBackup) string { return x.ID },
 		Is: Resource{Type: "db-backup", Prefix: "ab", Service: "rds", Quota: "db-automated-backups", Limit: 80},
-	}
+	})
 )
 
 // DBSnapshotByID returns the snapshot of any account with an ID.
-func DBSnapshotByID(v *View, id string) (DBSnapshot, bool) { return firstByID(v, &DBSnapshots, id) }
+func DBSnapshotByID(v *View, id string) (DBSnapshot, bool) { return firstByID(v, DBSnapshots, id) }
 
 // DBBackupByID returns the automated backups of any account with an ID.
-func DBBackupByID(v *View, id string) (DBBackup, bool) { return firstByID(v, &DBBackups, id) }
+func DBBackupByID(v *View, id string) (DBBackup, bool) { return firstByID(v, DBBackups, id) }
 
 // DBBackupOf returns the newest automated backups of an account's DB instance, which may have been deleted.
 func DBBackupOf(v *View, account AccountID, resourceID string) (out DBBackup, ok bool) {
@@ -71,9 +71,9 @@ func DBBackupOf(v *View, account AccountID, resourceID string) (out DBBackup, ok
 // DeleteDatabases has RDS delete an account's DB instances, snapshots and backups, whatever protects them. It returns
 // how many still exist.
 func DeleteDatabases(d *Draft, account AccountID) int {
-	return markDeleting(d, &DBInstances, account, func(x *DBInstance) *string { return &x.Status }) +
-		markDeleting(d, &DBSnapshots, account, func(x *DBSnapshot) *string { return &x.Status }) +
-		markDeleting(d, &DBBackups, account, func(x *DBBackup) *string { return &x.Status })
+	return markDeleting(d, DBInstances, account, func(x *DBInstance) *string { return &x.Status }) +
+		markDeleting(d, DBSnapshots, account, func(x *DBSnapshot) *string { return &x.Status }) +
+		markDeleting(d, DBBackups, account, func(x *DBBackup) *string { return &x.Status })
 }
 
 func markDeleting[V any](d *Draft, t *Table[string, V], account AccountID, status func(*V) *string) (n int) {
@@ -88,5 +88,5 @@ func markDeleting[V any](d *Draft, t *Table[string, V], account AccountID, statu
 
 // HasDatabases reports whether any account has something that is stored in DatabaseAccount.
 func HasDatabases(v *View) bool {
-	return len(keysOf(v, &DBInstances))+len(keysOf(v, &DBSnapshots))+len(keysOf(v, &DBBackups)) > 0
+	return len(keysOf(v, DBInstances))+len(keysOf(v, DBSnapshots))+len(keysOf(v, DBBackups)) > 0
 }

@@ -26,14 +26,14 @@ type DBParameter struct {
 
 // Tables of groups. The key is DBResource.Key.
 var (
-	DBSubnetGroups = Table[string, DBSubnetGroup]{
+	DBSubnetGroups = NewTable(Schema[string, DBSubnetGroup]{
 		Name:  "db-subnet-group",
 		Owner: func(x *DBSubnetGroup) AccountID { return x.Account }, ID: func(x *DBSubnetGroup) string { return x.ID },
 		Is: Resource{Type: "db-subnet-group", Prefix: "dbsubnets", Service: "rds", Quota: "db-subnet-groups", Limit: 50},
-	}
-	DBParameterGroups = Table[string, DBParameterGroup]{
+	})
+	DBParameterGroups = NewTable(Schema[string, DBParameterGroup]{
 		Name:  "db-parameter-group",
 		Owner: func(x *DBParameterGroup) AccountID { return x.Account }, ID: func(x *DBParameterGroup) string { return x.ID },
 		Is: Resource{Type: "db-parameter-group", Prefix: "dbparams", Service: "rds", Quota: "db-parameter-groups", Limit: 50},
-	}
+	})
 )

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/fxamacker/cbor/v2"
@@ -48,35 +47,25 @@ type NewTags struct {
 
 var decisionKinds = []KindEntry{{590, Control, func() Command { return new(Decision) }}}
 
-// decidedTable is a Table that a Decision can write.
-type decidedTable interface {
-	AnyTable
-	resource() Resource
-	fits(record []byte) error
-	usageIn(record []byte) (owner AccountID, quota string)
-	putDecided(w *Writer, key string, record []byte)
-	removeDecided(w *Writer, key string)
-}
-
 // decided maps their names to the tables that decisions can write: those of all resources, and of what belongs to them.
-var decided = func() map[string]decidedTable {
-	out := map[string]decidedTable{}
-	for _, t := range []decidedTable{
-		&EndpointCertificates, &ACMEAccounts, &SSOProviders, &IdentitySigners,
-		&DelegationSets, &DNSHealthChecks, &AccountCAs, &CertificateOrders,
-		&NotificationTargets, &ReplicationTargets, &DeclinedNetworks, &AddressPools, &BGPPeers, &HostedZones,
-		&RecordSets, &ZoneChanges, &LaunchTemplateVersions, &ParameterVersions, &ImageAliases, &KeyRings,
-		&EBSSettingsOf, &EC2SettingsOf, &resourceTags, &BucketConfigs, &BucketAccesses, &KeyAliases, &KeyGrants,
-		&JobReports,
-		&AccessPoints, &AccountBlocks, &InventoryRuns, &Placings, &ScrapeTokens, &AlarmEvents, &ScalingMembers,
-		&ScalingActivities, &ScalingParts, &TargetHealths, &BackupPlans, &PushedKeys, &clusters, &KeyRotations,
-		&Tokens, &HostLeases, &VariablesOf, &TPMs, &imageNames,
-		&BalancerPlacements, &LostHosts, &IndexGroups, &IndexRepairs, &SecretValues, &ScalingMessages, &LogPolicies,
+var decided = func() map[string]*rawTable {
+	out := map[string]*rawTable{}
+	for _, t := range []*rawTable{
+		EndpointCertificates.raw, ACMEAccounts.raw, SSOProviders.raw, IdentitySigners.raw, DelegationSets.raw,
+		DNSHealthChecks.raw, AccountCAs.raw, CertificateOrders.raw, NotificationTargets.raw, ReplicationTargets.raw,
+		DeclinedNetworks.raw, AddressPools.raw, BGPPeers.raw, HostedZones.raw, RecordSets.raw, ZoneChanges.raw,
+		LaunchTemplateVersions.raw, ParameterVersions.raw, ImageAliases.raw, KeyRings.raw, EBSSettingsOf.raw,
+		EC2SettingsOf.raw, resourceTags.raw, BucketConfigs.raw, BucketAccesses.raw, KeyAliases.raw, KeyGrants.raw,
+		JobReports.raw, AccessPoints.raw, AccountBlocks.raw, InventoryRuns.raw, Placings.raw, ScrapeTokens.raw,
+		AlarmEvents.raw, ScalingMembers.raw, ScalingActivities.raw, ScalingParts.raw, TargetHealths.raw,
+		BackupPlans.raw, PushedKeys.raw, clusters.raw, KeyRotations.raw, Tokens.raw, HostLeases.raw, VariablesOf.raw,
+		TPMs.raw, imageNames.raw, BalancerPlacements.raw, LostHosts.raw, IndexGroups.raw, IndexRepairs.raw,
+		SecretValues.raw, ScalingMessages.raw, LogPolicies.raw,
 	} {
-		out[t.name()] = t
+		out[t.name] = t
 	}
 	for _, t := range resources {
-		out[t.name()] = t
+		out[t.name] = t
 	}
 	return out
 }()
@@ -148,7 +137,7 @@ func (c *Decision) Check(v *View) error {
 			add(use{u.account, QuotaSnapshotGiB}, s.Size)
 		}
 		if x.Table == SecretValues.Name {
-			value := SecretValues.record(x.Record)
+			value := recordOf(SecretValues, x.Record)
 			add(use{value.Account, QuotaSecretKiB}, value.KiB)
 		}
 	}
@@ -256,91 +245,87 @@ func (d *Draft) read(table string, index IndexName, key string) {
 	}
 }
 
-// Read is like Get. The decision is refused if the record changes before it is applied.
-func (t *Table[K, V]) Read(d *Draft, k K) (V, bool) {
-	d.read(t.Name, "", string(k))
-	return t.Get(d.v, k)
+func (t *rawTable) read(d *Draft, key string, record any) bool {
+	d.read(t.name, "", key)
+	return t.get(d.v, key, record)
 }
 
-// Drafted is like Get on the state after the decision. A response uses it to describe what its request has changed.
-func (t *Table[K, V]) Drafted(d *Draft, k K) (val V, ok bool) {
+func (t *rawTable) drafted(d *Draft, key string, record any) bool {
 	for _, w := range slices.Backward(d.cmd.Write) {
-		if w.Table != t.Name || w.Key != string(k) {
+		if w.Table != t.name || w.Key != key {
 			continue
 		}
 		if w.Record == nil {
-			return val, false
+			return false
 		}
-		if err := decoder.Unmarshal(w.Record, &val); err != nil {
-			panic(fmt.Errorf("decode a record of table %s: %w", t.Name, err)) // Save has encoded it
+		if err := decoder.Unmarshal(w.Record, record); err != nil {
+			panic(fmt.Errorf("decode a record of table %s: %w", t.name, err)) // save has encoded it
 		}
-		return val, true
+		return true
 	}
-	return t.Get(d.v, k)
+	return t.get(d.v, key, record)
 }
 
-// ReadBy is like By. The decision is refused if a record is added to the listing, removed from it or changed before the
-// decision is applied.
-func (t *Table[K, V]) ReadBy(d *Draft, index IndexName, value string) iter.Seq2[K, V] {
-	d.read(t.Name, index, value)
-	return t.By(d.v, index, value)
+func (t *rawTable) readBy(d *Draft, index IndexName, value string) storedRecords {
+	d.read(t.name, index, value)
+	return t.by(d.v, index, value)
 }
 
-// Save writes a record. The decision is refused if the record changes before it is applied.
-func (t *Table[K, V]) Save(d *Draft, k K, x V) {
-	d.read(t.Name, "", string(k))
-	d.cmd.Write = append(d.cmd.Write, t.writing(k, x))
+func (t *rawTable) save(d *Draft, key string, record any) {
+	d.read(t.name, "", key)
+	d.cmd.Write = append(d.cmd.Write, t.writing(key, record))
 }
 
-// Insertion returns a decision that creates one record and needs no view. It is refused if the record exists.
-func (t *Table[K, V]) Insertion(k K, x V) Command {
-	return &Decision{Read: []Reading{{Table: t.Name, Key: string(k)}}, Write: []Writing{t.writing(k, x)}}
+func (t *rawTable) insertion(key string, record any) Command {
+	return &Decision{Read: []Reading{{Table: t.name, Key: key}}, Write: []Writing{t.writing(key, record)}}
 }
 
-func (t *Table[K, V]) writing(k K, x V) Writing {
-	raw, err := encoder.Marshal(&x)
+func (t *rawTable) writing(k string, x any) Writing {
+	raw, err := encoder.Marshal(x)
 	if err != nil {
-		panic(fmt.Errorf("encode a record of table %s: %w", t.Name, err)) // the types of records all encode
+		panic(fmt.Errorf("encode a record of table %s: %w", t.name, err)) // the types of records all encode
 	}
-	return Writing{Table: t.Name, Key: string(k), Record: raw}
+	return Writing{Table: t.name, Key: k, Record: raw}
 }
 
-// Remove removes a record and its tags.
-func (t *Table[K, V]) Remove(d *Draft, k K) {
-	d.read(t.Name, "", string(k))
-	d.cmd.Write = append(d.cmd.Write, Writing{Table: t.Name, Key: string(k)})
+func (t *rawTable) remove(d *Draft, k string) {
+	d.read(t.name, "", k)
+	d.cmd.Write = append(d.cmd.Write, Writing{Table: t.name, Key: k})
 }
 
-func (t *Table[K, V]) fits(record []byte) error { return decoder.Unmarshal(record, new(V)) }
+func (t *rawTable) fits(record []byte) error { return decoder.Unmarshal(record, t.newRecord()) }
 
-func (t *Table[K, V]) record(raw []byte) *V {
-	x := new(V)
+func (t *rawTable) record(raw []byte) any {
+	x := t.newRecord()
 	if err := decoder.Unmarshal(raw, x); err != nil {
-		panic(corruptState{fmt.Errorf("decided record of table %s: %w", t.Name, err)}) // known has accepted it
+		panic(corruptState{fmt.Errorf("decided record of table %s: %w", t.name, err)}) // known has accepted it
 	}
 	return x
 }
 
+// recordOf decodes a record of a table that a command carries.
+func recordOf[K ~string, V any](t *Table[K, V], raw []byte) *V { return t.raw.record(raw).(*V) }
+
 // usageIn returns the account that a decided record belongs to and the quota that it counts against. Both can be "".
-func (t *Table[K, V]) usageIn(record []byte) (owner AccountID, quota string) {
-	if t.Owner == nil {
+func (t *rawTable) usageIn(record []byte) (owner AccountID, quota string) {
+	if t.owner == nil {
 		return "", ""
 	}
 	x := t.record(record)
-	return t.Owner(x), t.quotaOf(x)
+	return t.owner(x), t.quotaOf(x)
 }
 
-func (t *Table[K, V]) putDecided(w *Writer, key string, record []byte) {
-	t.Put(w, K(key), *t.record(record))
+func (t *rawTable) putDecided(w *Writer, key string, record []byte) {
+	t.put(w, key, t.record(record))
 }
 
-func (t *Table[K, V]) removeDecided(w *Writer, key string) {
-	x, ok := t.Get(&w.View, K(key))
+func (t *rawTable) removeDecided(w *Writer, key string) {
+	x, ok := t.load(&w.View, key)
 	if !ok {
 		return
 	}
-	t.Delete(w, K(key))
-	if t.Is.Type != "" {
-		resourceTags.Delete(w, t.Is.tagged(t.idOf(K(key), &x)))
+	t.delete(w, key)
+	if t.is.Type != "" {
+		resourceTags.Delete(w, t.is.tagged(t.idOf(key, x)))
 	}
 }

@@ -10,7 +10,7 @@ type Declined struct {
 }
 
 // DeclinedNetworks has a record of each account that has deleted a part of its default network.
-var DeclinedNetworks = Table[AccountID, Declined]{Name: "network-declined"}
+var DeclinedNetworks = NewTable(Schema[AccountID, Declined]{Name: "network-declined"})
 
 // Decline notes that an account deletes its default VPC, or the default subnet of a zone.
 func Decline(d *Draft, account AccountID, vpc bool, zone string) {

@@ -42,10 +42,10 @@ func (x *DHCPOptions) Of(key string) []string {
 }
 
 // DHCPOptionSets is the table of DHCP option sets. A VPC names its set.
-var DHCPOptionSets = Table[DHCPOptionsID, DHCPOptions]{
+var DHCPOptionSets = NewTable(Schema[DHCPOptionsID, DHCPOptions]{
 	Name: "dhcp-options", Owner: func(x *DHCPOptions) AccountID { return x.Account }, Given: func(x *DHCPOptions) bool { return x.Default },
 	Is: Resource{
 		Type: "dhcp-options", Prefix: "dopt", Service: "ec2", Trail: "AWS::EC2::DHCPOptions", Quota: "dhcp-options", Limit: 1_000,
 		Event: "DHCP Options",
 	},
-}
+})

@@ -28,7 +28,7 @@ type HealthObservation struct {
 func (x *DNSHealthCheck) Key() string { return Key(string(x.Account), x.ID) }
 
 // DNSHealthChecks has the health checks of all accounts, by account and id.
-var DNSHealthChecks = Table[string, DNSHealthCheck]{
+var DNSHealthChecks = NewTable(Schema[string, DNSHealthCheck]{
 	Name:    "dns-health-check",
 	Indexes: []TableIndex[DNSHealthCheck]{{ByAccount, func(x *DNSHealthCheck) []string { return under(x.Account) }}},
-}
+})

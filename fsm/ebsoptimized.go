@@ -5,7 +5,7 @@ type Asked struct{}
 
 // EBSOptimized has a record for each instance that was launched with the flag EbsOptimized. Hive shows the flag again
 // but ignores it: instances reach their volumes equally fast without it.
-var EBSOptimized = Table[InstanceID, Asked]{Name: "ebs-optimized"}
+var EBSOptimized = NewTable(Schema[InstanceID, Asked]{Name: "ebs-optimized"})
 
 // LaunchEBSOptimized is LaunchInstances for instances with that flag.
 type LaunchEBSOptimized struct {

@@ -24,4 +24,4 @@ type EC2Settings struct {
 }
 
 // EC2SettingsOf has the settings of each account that has changed them.
-var EC2SettingsOf = Table[AccountID, EC2Settings]{Name: "ec2-settings"}
+var EC2SettingsOf = NewTable(Schema[AccountID, EC2Settings]{Name: "ec2-settings"})

@@ -43,7 +43,7 @@ func TestATransactionReadsWhatItHasEmptied(t *testing.T) {
 			if !slices.Equal(got, want) {
 				t.Errorf("%v are left, backwards %v", kept, got)
 			}
-			if last, _ := Tokens.edge(&w.View, true); len(want) > 0 && last != want[0] || len(want) == 0 && last != "" {
+			if last, _ := Tokens.raw.edge(&w.View, true); len(want) > 0 && last != want[0] || len(want) == 0 && last != "" {
 				t.Errorf("%v are left, the last is %q", kept, last)
 			}
 			for _, i := range []int{0, 500, 1500, 3000} {

@@ -18,7 +18,7 @@ type EndpointCertificate struct {
 }
 
 // EndpointCertificates has the certificate under the key Singleton.
-var EndpointCertificates = Table[string, EndpointCertificate]{Name: "endpoint-certificate"}
+var EndpointCertificates = NewTable(Schema[string, EndpointCertificate]{Name: "endpoint-certificate"})
 
 // ACMEAccount is the account with which the leader orders the EndpointCertificate.
 type ACMEAccount struct {
@@ -43,4 +43,4 @@ type ACMEChallenge struct {
 }
 
 // ACMEAccounts has the account under the key Singleton.
-var ACMEAccounts = Table[string, ACMEAccount]{Name: "acme-account"}
+var ACMEAccounts = NewTable(Schema[string, ACMEAccount]{Name: "acme-account"})

@@ -90,8 +90,8 @@ func (m Meta) rev() uint64 { return m.Rev }
 // entities holds the table of one kind of entity and the lookup table of their names.
 type entities[V entityRecord] struct {
 	kind    EntityKind
-	records Table[entityKey, V]
-	names   Table[entityNameKey, EntityID]
+	records *Table[entityKey, V]
+	names   *Table[entityNameKey, EntityID]
 	quota   string // QuotaUsers, …
 	limit   string // the quota's name in AWS's error message
 }

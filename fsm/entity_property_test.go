@@ -121,7 +121,7 @@ func checkTable[V entityRecord](t *rapid.T, v *View, e entities[V]) {
 }
 
 // checkMirror checks that two tables of pairs have the same pairs, in opposite directions.
-func checkMirror[A, B any](t *rapid.T, v *View, one Table[pairKey, A], other Table[pairKey, B]) {
+func checkMirror[A, B any](t *rapid.T, v *View, one *Table[pairKey, A], other *Table[pairKey, B]) {
 	n := 0
 	for key := range one.Scan(v, "") {
 		part := strings.Split(string(key), "\x00")

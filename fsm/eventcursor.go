@@ -6,7 +6,7 @@ import (
 )
 
 // eventCursors record, for each Raft group, up to which log index its notices have been published.
-var eventCursors = Table[GroupID, eventCursor]{Name: "eventcursor"}
+var eventCursors = NewTable(Schema[GroupID, eventCursor]{Name: "eventcursor"})
 
 type eventCursor struct {
 	Index uint64 `cbor:"1,keyasint"`

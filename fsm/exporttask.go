@@ -18,8 +18,8 @@ type ExportTask struct {
 }
 
 // ExportTasks are the exports of all accounts.
-var ExportTasks = Table[string, ExportTask]{
+var ExportTasks = NewTable(Schema[string, ExportTask]{
 	Name: "export-task", Owner: func(x *ExportTask) AccountID { return x.Account },
 	Is:      Resource{Type: "export-image-task", Prefix: "export", Service: "ec2"},
 	Indexes: []TableIndex[ExportTask]{{ByState, func(x *ExportTask) []string { return under(x.Status) }}},
-}
+})

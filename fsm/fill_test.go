@@ -24,7 +24,7 @@ func TestPagesAreWellFilledInEveryOrderOfKeys(t *testing.T) {
 	} {
 		t.Run(order.name, func(t *testing.T) {
 			m := newMachine(t)
-			table := Table[string, [100]byte]{Name: "filled"}
+			table := NewTable(Schema[string, [100]byte]{Name: "filled"})
 			for i := 0; i < keys; i += perTransaction {
 				err := m.db.Update(func(tx *bbolt.Tx) error {
 					w := &Writer{View: View{tx: tx, tables: m.db.tables}, header: &header{}, written: map[string]bool{}, fillings: m.db.fillings}

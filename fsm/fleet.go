@@ -27,12 +27,12 @@ type FleetLaunch struct {
 }
 
 // Fleets is the table of EC2 Fleets.
-var Fleets = Table[FleetID, Fleet]{
+var Fleets = NewTable(Schema[FleetID, Fleet]{
 	Name: "fleet", Owner: func(x *Fleet) AccountID { return x.Account },
 	Is: Resource{
 		Type: "fleet", Prefix: "fleet", Service: "ec2", Trail: "AWS::EC2::EC2Fleet", Quota: "fleets", Limit: 10_000,
 	},
-}
+})
 
 // checkFleet refuses a fleet that is gone or has changed since its Rev (ErrConflict).
 func checkFleet(v *View, x *Fleet) error {

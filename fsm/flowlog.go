@@ -31,12 +31,12 @@ type FlowLog struct {
 }
 
 // FlowLogs are the flow logs of all accounts.
-var FlowLogs = Table[FlowLogID, FlowLog]{
+var FlowLogs = NewTable(Schema[FlowLogID, FlowLog]{
 	Name: "flow-log", Owner: func(x *FlowLog) AccountID { return x.Account },
 	Is: Resource{
 		Type: "vpc-flow-log", Prefix: "fl", Service: "ec2", Trail: "AWS::EC2::FlowLog", Quota: "flow-logs", Limit: 1_000, Event: "Flow Log",
 	},
-}
+})
 
 // Covers tells whether a flow log is about an interface.
 func (x *FlowLog) Covers(n *Interface) bool {

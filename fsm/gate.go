@@ -25,10 +25,10 @@ type Gate struct {
 }
 
 // Gates are keyed by the bucket's name.
-var Gates = Table[BucketName, Gate]{Name: "gate"}
+var Gates = NewTable(Schema[BucketName, Gate]{Name: "gate"})
 
 // gateFloors holds a single record, under gateFloorKey.
-var gateFloors = Table[string, gateFloor]{Name: "gatefloor"}
+var gateFloors = NewTable(Schema[string, gateFloor]{Name: "gatefloor"})
 
 const gateFloorKey = "floor"
 

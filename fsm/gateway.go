@@ -13,14 +13,14 @@ type InternetGateway struct {
 }
 
 // InternetGateways are the internet gateways of all accounts.
-var InternetGateways = Table[InternetGatewayID, InternetGateway]{
+var InternetGateways = NewTable(Schema[InternetGatewayID, InternetGateway]{
 	Name: "internet-gateway", Owner: func(x *InternetGateway) AccountID { return x.Account }, Given: func(x *InternetGateway) bool { return x.Given },
 	Is: Resource{
 		Type: "internet-gateway", Prefix: "igw", Service: "ec2", Trail: "AWS::EC2::InternetGateway", Quota: "internet-gateways", Limit: 100,
 		Event: "Internet Gateway", Needs: []string{"vpc"},
 	},
 	Indexes: []TableIndex[InternetGateway]{{ByVPC, func(x *InternetGateway) []string { return under(x.VPC) }}},
-}
+})
 
 // EgressGatewayID is "eigw-…".
 type EgressGatewayID string
@@ -34,14 +34,14 @@ type EgressGateway struct {
 }
 
 // EgressGateways is the table of egress-only internet gateways.
-var EgressGateways = Table[EgressGatewayID, EgressGateway]{
+var EgressGateways = NewTable(Schema[EgressGatewayID, EgressGateway]{
 	Name: "egress-gateway", Owner: func(x *EgressGateway) AccountID { return x.Account },
 	Is: Resource{
 		Type: "egress-only-internet-gateway", Prefix: "eigw", Service: "ec2", Trail: "AWS::EC2::EgressOnlyInternetGateway",
 		Quota: "egress-only-internet-gateways", Limit: 100, Event: "Egress-Only Internet Gateway", Needs: []string{"vpc"},
 	},
 	Indexes: []TableIndex[EgressGateway]{{ByVPC, func(x *EgressGateway) []string { return under(x.VPC) }}},
-}
+})
 
 // VPNGatewayID is "vgw-…".
 type VPNGatewayID string
@@ -57,11 +57,11 @@ type VPNGateway struct {
 }
 
 // VPNGateways has the virtual private gateways of all accounts.
-var VPNGateways = Table[VPNGatewayID, VPNGateway]{
+var VPNGateways = NewTable(Schema[VPNGatewayID, VPNGateway]{
 	Name: "vpn-gateway", Owner: func(x *VPNGateway) AccountID { return x.Account },
 	Is: Resource{
 		Type: "vpn-gateway", Prefix: "vgw", Service: "ec2", Trail: "AWS::EC2::VPNGateway",
 		Quota: "vpn-gateways", Limit: 100, Event: "Virtual Private Gateway", Needs: []string{"vpc"},
 	},
 	Indexes: []TableIndex[VPNGateway]{{ByVPC, func(x *VPNGateway) []string { return under(x.VPC) }}},
-}
+})

@@ -79,13 +79,13 @@ type ZoneChange struct {
 
 // Tables about hosted zones. Their keys begin with the account.
 var (
-	HostedZones = Table[string, HostedZone]{
+	HostedZones = NewTable(Schema[string, HostedZone]{
 		Name:    "hosted-zone",
 		Indexes: []TableIndex[HostedZone]{{ByVPC, func(z *HostedZone) []string { return under(z.VPCs...) }}},
-	}
-	DelegationSets = Table[string, DelegationSet]{Name: "delegation-set"}
-	RecordSets     = Table[string, RecordSet]{Name: "record-set"}
-	ZoneChanges    = Table[string, ZoneChange]{Name: "hosted-zone-change"}
+	})
+	DelegationSets = NewTable(Schema[string, DelegationSet]{Name: "delegation-set"})
+	RecordSets     = NewTable(Schema[string, RecordSet]{Name: "record-set"})
+	ZoneChanges    = NewTable(Schema[string, ZoneChange]{Name: "hosted-zone-change"})
 )
 
 // HostedZoneKey returns the key of a hosted zone, or with an empty id the prefix of an account's.

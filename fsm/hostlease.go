@@ -21,7 +21,7 @@ type HostLease struct {
 }
 
 // HostLeases has at most one record for each member, and for each former member whose guests had witnesses.
-var HostLeases = Table[NodeID, HostLease]{Name: "host-lease"}
+var HostLeases = NewTable(Schema[NodeID, HostLease]{Name: "host-lease"})
 
 // Lasts returns how long another node must wait, from when it has seen the absence, until the absent one certainly acts no more. Clocks need
 // only run at about the same speed.

@@ -23,8 +23,8 @@ func (g IAMGroup) ARN() string { return g.Entity().ARN() }
 
 var groups = entities[IAMGroup]{
 	kind:    GroupEntity,
-	records: Table[entityKey, IAMGroup]{Name: "iam-group", Watch: watchEntity[IAMGroup](QuotaIAMGroups, "Group")},
-	names:   Table[entityNameKey, EntityID]{Name: "iam-group-name"},
+	records: NewTable(Schema[entityKey, IAMGroup]{Name: "iam-group", Watch: watchEntity[IAMGroup](QuotaIAMGroups, "Group")}),
+	names:   NewTable(Schema[entityNameKey, EntityID]{Name: "iam-group-name"}),
 	quota:   QuotaIAMGroups, limit: "GroupsPerAccount",
 }
 
@@ -53,8 +53,8 @@ func keyOfPair(account AccountID, of, what string) pairKey {
 }
 
 var (
-	groupsOfUser = Table[pairKey, membership]{Name: "iam-user-in-group"}
-	usersOfGroup = Table[pairKey, membership]{Name: "iam-group-has-user", Watch: watchPair[membership]("Group Membership")}
+	groupsOfUser = NewTable(Schema[pairKey, membership]{Name: "iam-user-in-group"})
+	usersOfGroup = NewTable(Schema[pairKey, membership]{Name: "iam-group-has-user", Watch: watchPair[membership]("Group Membership")})
 )
 
 // watchPair publishes changes of things that belong to an entity, such as its policies or members.
@@ -73,7 +73,7 @@ func watchPair[V any](what string) func(*Writer, pairKey, *V, *V) {
 }
 
 // pairsFrom yields the things that belong to one thing of an account, in order, beginning at start.
-func pairsFrom[V any](v *View, table Table[pairKey, V], account AccountID, of, start string) iter.Seq[string] {
+func pairsFrom[V any](v *View, table *Table[pairKey, V], account AccountID, of, start string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		prefix := string(keyOfPair(account, of, ""))
 		for key := range table.From(v, keyOfPair(account, of, start)) {

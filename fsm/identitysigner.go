@@ -15,4 +15,4 @@ type IdentitySigner struct {
 const TopicSigner = "sns"
 
 // IdentitySigners has the signer of identity documents under the key Singleton.
-var IdentitySigners = Table[string, IdentitySigner]{Name: "identity-signer"}
+var IdentitySigners = NewTable(Schema[string, IdentitySigner]{Name: "identity-signer"})

@@ -121,7 +121,7 @@ type ImportedDisk struct {
 
 // Tables of the control group about images, keys and imports.
 var (
-	Images = Table[ImageID, Image]{
+	Images = NewTable(Schema[ImageID, Image]{
 		Name: "image", Watch: watchImage, Owner: func(x *Image) AccountID { return x.Account },
 		Guest: func(_ *View, x *Image, who AccountID) bool { return x.LaunchableBy(who) },
 		Is: Resource{
@@ -136,18 +136,18 @@ var (
 				return out
 			}},
 		},
-	}
-	ImportTasks = Table[string, ImportTask]{
+	})
+	ImportTasks = NewTable(Schema[string, ImportTask]{
 		Name: "import-task", Owner: func(x *ImportTask) AccountID { return x.Account },
 		Is:      Resource{Type: "import-task", Prefix: "import", Service: "ec2"},
 		Indexes: []TableIndex[ImportTask]{{ByState, func(x *ImportTask) []string { return under(x.Status) }}},
-	}
+	})
 
-	imageNames = Table[string, ImageID]{Name: "image-name"} // account, zero byte, name
-	keyPairs   = Table[string, KeyPair]{                    // account, zero byte, name
+	imageNames = NewTable(Schema[string, ImageID]{Name: "image-name"}) // account, zero byte, name
+	keyPairs   = NewTable(Schema[string, KeyPair]{                     // account, zero byte, name
 		Name: "key-pair", Owner: func(x *KeyPair) AccountID { return x.Account }, ID: func(x *KeyPair) string { return x.ID },
 		Is: Resource{Type: "key-pair", Prefix: "key", Service: "ec2", Trail: "AWS::EC2::KeyPair", Quota: QuotaKeyPairs, Event: "Key Pair"},
-	}
+	})
 )
 
 var imageKinds = []KindEntry{

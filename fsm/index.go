@@ -75,23 +75,24 @@ func under[T ~string](ids ...T) []string {
 	return out
 }
 
-// indexedTable is a Table with indexes.
-type indexedTable interface {
-	definitions() []string
-	reindexAll(w *Writer)
+// rawIndex is a TableIndex of a rawTable.
+type rawIndex struct {
+	name IndexName
+	of   func(record any) []string
 }
 
-// indexes returns the declared indexes and those that Owner and ID imply.
-func (t *Table[K, V]) indexes() []TableIndex[V] {
-	all := slices.Clip(t.Indexes)
-	if t.Owner != nil {
-		all = append(all, TableIndex[V]{ByAccount, func(x *V) []string { return under(t.Owner(x)) }})
+// addImpliedIndexes adds the indexes that Owner and ID imply.
+func (t *rawTable) addImpliedIndexes() {
+	if t.owner != nil {
+		t.indexes = append(t.indexes, rawIndex{ByAccount, t.underOwner})
 	}
-	if t.ID != nil {
-		all = append(all, TableIndex[V]{ByID, func(x *V) []string { return under(t.ID(x)) }})
+	if t.id != nil {
+		t.indexes = append(t.indexes, rawIndex{ByID, t.underID})
 	}
-	return all
 }
+
+func (t *rawTable) underOwner(record any) []string { return under(t.owner(record)) }
+func (t *rawTable) underID(record any) []string    { return under(t.id(record)) }
 
 // indexPrefix begins the name of each index's bucket. No table's name begins with it.
 const indexPrefix = "\x01"
@@ -102,34 +103,30 @@ func indexBucket(table string, index IndexName) string {
 	return indexPrefix + table + "\x00" + string(index)
 }
 
-// By iterates over the records that an index finds by value, in the byte order of their keys. The table must not be
-// written inside the loop.
-func (t *Table[K, V]) By(v *View, index IndexName, value string) iter.Seq2[K, V] {
-	keys := t.KeysBy(v, index, value)
-	return t.decoded(func(yield func([]byte, []byte) bool) {
+func (t *rawTable) by(v *View, index IndexName, value string) storedRecords {
+	keys := t.keysBy(v, index, value)
+	return func(yield func([]byte, []byte) bool) {
 		for key := range keys {
-			raw := v.stored(t.Name, string(key))
+			raw := v.stored(t.name, key)
 			if raw == nil {
-				panic(corruptState{fmt.Errorf("index %s of table %s lists the missing record %q", index, t.Name, key)})
+				panic(corruptState{fmt.Errorf("index %s of table %s lists the missing record %q", index, t.name, key)})
 			}
 			if !yield([]byte(key), raw) {
 				return
 			}
 		}
-	})
-}
-
-// KeysBy iterates over the keys of the records that an index finds by value. It does not read the records.
-func (t *Table[K, V]) KeysBy(v *View, index IndexName, value string) iter.Seq[K] {
-	if !t.hasIndex(index) {
-		panic(fmt.Sprintf("fsm: table %s has no index by %s", t.Name, index))
 	}
-	keys := v.listed(indexBucket(t.Name, index), value)
-	return func(yield func(K) bool) { keys(func(k string) bool { return yield(K(k)) }) }
 }
 
-func (t *Table[K, V]) hasIndex(name IndexName) bool {
-	return slices.ContainsFunc(t.indexes(), func(ix TableIndex[V]) bool { return ix.Name == name })
+func (t *rawTable) keysBy(v *View, index IndexName, value string) iter.Seq[string] {
+	if !t.hasIndex(index) {
+		panic(fmt.Sprintf("fsm: table %s has no index by %s", t.name, index))
+	}
+	return v.listed(indexBucket(t.name, index), value)
+}
+
+func (t *rawTable) hasIndex(name IndexName) bool {
+	return slices.ContainsFunc(t.indexes, func(ix rawIndex) bool { return ix.name == name })
 }
 
 // listed iterates over the keys that an index's bucket has for a value.
@@ -151,43 +148,48 @@ func (v *View) listed(index, value string) iter.Seq[string] {
 	}
 }
 
-// Values iterates over the values in an index, each once, in byte order.
-func (t *Table[K, V]) Values(v *View, name IndexName) iter.Seq[string] {
-	index := indexBucket(t.Name, name)
-	return func(yield func(string) bool) {
-		bucket := v.table(index)
-		if bucket == nil {
+// indexView is one index in a view.
+type indexView struct {
+	view  *View
+	table string
+	name  IndexName
+}
+
+// values yields each value in the index once, in byte order.
+func (ix indexView) values(yield func(string) bool) {
+	index := indexBucket(ix.table, ix.name)
+	bucket := ix.view.table(index)
+	if bucket == nil {
+		return
+	}
+	c := pages{bucket.Cursor(), ix.view, index}
+	for k, _ := c.seek(nil); k != nil; {
+		value, _, _ := strings.Cut(string(k), "\x00")
+		if !yield(value) {
 			return
 		}
-		c := pages{bucket.Cursor(), v, index}
-		for k, _ := c.seek(nil); k != nil; {
-			value, _, _ := strings.Cut(string(k), "\x00")
-			if !yield(value) {
-				return
-			}
-			k, _ = c.seek([]byte(value + "\x01"))
-		}
+		k, _ = c.seek([]byte(value + "\x01"))
 	}
 }
 
 // reindex updates the table's indexes after a change of a record.
-func (t *Table[K, V]) reindex(w *Writer, key K, old, now *V) {
-	for _, ix := range t.indexes() {
+func (t *rawTable) reindex(w *Writer, key string, old, now any) {
+	for _, ix := range t.indexes {
 		var before, after []string
 		if old != nil {
-			before = ix.Of(old)
+			before = ix.of(old)
 		}
 		if now != nil {
-			after = ix.Of(now)
+			after = ix.of(now)
 		}
 		for _, value := range before {
 			if value != "" && !slices.Contains(after, value) {
-				w.unlist(indexBucket(t.Name, ix.Name), indexKey(value, string(key)))
+				w.unlist(indexBucket(t.name, ix.name), indexKey(value, key))
 			}
 		}
 		for _, value := range after {
 			if value != "" && !slices.Contains(before, value) {
-				w.list(indexBucket(t.Name, ix.Name), indexKey(value, string(key)))
+				w.list(indexBucket(t.name, ix.name), indexKey(value, key))
 			}
 		}
 	}
@@ -219,16 +221,16 @@ func (w *Writer) unlist(index string, key []byte) {
 }
 
 // definitions returns the names of the buckets of the table's indexes.
-func (t *Table[K, V]) definitions() (out []string) {
-	for _, ix := range t.indexes() {
-		out = append(out, indexBucket(t.Name, ix.Name))
+func (t *rawTable) definitions() (out []string) {
+	for _, ix := range t.indexes {
+		out = append(out, indexBucket(t.name, ix.name))
 	}
 	return out
 }
 
-func (t *Table[K, V]) reindexAll(w *Writer) {
-	for k, x := range t.Scan(&w.View, "") {
-		t.reindex(w, k, nil, &x)
+func (t *rawTable) reindexAll(w *Writer) {
+	for k, x := range t.decoded(t.scan(&w.View, "", "")) {
+		t.reindex(w, k, nil, x)
 	}
 }
 

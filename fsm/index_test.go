@@ -135,7 +135,7 @@ func TestIndexesStandInNoSnapshotAndAreThereAfterOne(t *testing.T) {
 func TestAStateOfAnotherVersionIsGivenItsIndexes(t *testing.T) {
 	for name, spoil := range map[string]func(tx *bbolt.Tx) error{
 		"without indexes": func(tx *bbolt.Tx) (err error) {
-			for _, index := range Subnets.definitions() {
+			for _, index := range Subnets.raw.definitions() {
 				if tx.Bucket([]byte(index)) != nil { // an index without entries has no bucket
 					err = errors.Join(err, tx.DeleteBucket([]byte(index)))
 				}

@@ -30,7 +30,7 @@ func IndexGroupID(number int) GroupID { return GroupID("index-" + strconv.Itoa(n
 func (g IndexGroup) ID() GroupID { return IndexGroupID(g.Number) }
 
 // IndexGroups has the groups that were placed or split. Use IndexDirectory to read all groups.
-var IndexGroups = Table[GroupID, IndexGroup]{Name: "index-group"}
+var IndexGroups = NewTable(Schema[GroupID, IndexGroup]{Name: "index-group"})
 
 // IndexDirectory returns all index groups in the order of their numbers.
 func IndexDirectory(v *View) []IndexGroup {

@@ -30,7 +30,7 @@ type GroupHead struct {
 }
 
 // IndexRepairs has at most one record.
-var IndexRepairs = Table[string, IndexRepair]{Name: "index-repair"}
+var IndexRepairs = NewTable(Schema[string, IndexRepair]{Name: "index-repair"})
 
 // IndexRepairOf returns the record, or one with RepairDone.
 func IndexRepairOf(v *View) IndexRepair {

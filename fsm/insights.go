@@ -51,19 +51,19 @@ type InsightsAnalysis struct {
 
 // Tables of the Reachability Analyzer.
 var (
-	InsightsPaths = Table[InsightsPathID, InsightsPath]{
+	InsightsPaths = NewTable(Schema[InsightsPathID, InsightsPath]{
 		Name: "network-insights-path", Owner: func(x *InsightsPath) AccountID { return x.Account },
 		Is: Resource{
 			Type: "network-insights-path", Prefix: "nip", Service: "ec2", Trail: "AWS::EC2::NetworkInsightsPath", Quota: "network-insights-paths", Limit: 100,
 			Event: "Network Insights Path",
 		},
-	}
-	InsightsAnalyses = Table[InsightsAnalysisID, InsightsAnalysis]{
+	})
+	InsightsAnalyses = NewTable(Schema[InsightsAnalysisID, InsightsAnalysis]{
 		Name: "network-insights-analysis", Owner: func(x *InsightsAnalysis) AccountID { return x.Account },
 		Is: Resource{
 			Type: "network-insights-analysis", Prefix: "nia", Service: "ec2", Trail: "AWS::EC2::NetworkInsightsAnalysis", Quota: "network-insights-analyses",
 			Limit: 1_000, Event: "Network Insights Analysis", Needs: []string{"network-insights-path"},
 		},
 		Indexes: []TableIndex[InsightsAnalysis]{{ByInsightsPath, func(x *InsightsAnalysis) []string { return under(x.Path) }}},
-	}
+	})
 )

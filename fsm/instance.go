@@ -174,7 +174,7 @@ type NodeCapacity struct {
 
 // Tables of the control group about instances.
 var (
-	Instances = Table[InstanceID, Instance]{
+	Instances = NewTable(Schema[InstanceID, Instance]{
 		Name: "instance", Watch: watchInstance, Owner: func(x *Instance) AccountID { return x.Account },
 		Is: Resource{
 			Type: "instance", Prefix: "i", Service: "ec2", Trail: "AWS::EC2::Instance", Needs: []string{"network-interface", "volume", "placement-group"},
@@ -185,8 +185,8 @@ var (
 			{ByAssociation, func(x *Instance) []string { return under(x.ProfileTie) }},
 			{ByPlacementGroup, func(x *Instance) []string { return under(x.PlacementGroup) }},
 		},
-	}
-	nodeUse = Table[NodeID, NodeUse]{Name: "node-use"}
+	})
+	nodeUse = NewTable(Schema[NodeID, NodeUse]{Name: "node-use"})
 )
 
 // UseOf returns the capacity of a node that is promised to instances.

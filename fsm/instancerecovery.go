@@ -6,7 +6,7 @@ type Recovery struct {
 }
 
 // Recoveries are in the control group.
-var Recoveries = Table[InstanceID, Recovery]{Name: "instance-recovery"}
+var Recoveries = NewTable(Schema[InstanceID, Recovery]{Name: "instance-recovery"})
 
 // RecoverInstance starts an instance again on its node after its process was lost, for example because the host lost
 // power or QEMU crashed. It is not for instances that their owner or their guest has ended. The instance keeps

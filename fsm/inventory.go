@@ -8,4 +8,4 @@ type InventoryRun struct {
 }
 
 // InventoryRuns has a record for each configuration of an inventory that was delivered, and is removed with it.
-var InventoryRuns = Table[BucketConfigKey, InventoryRun]{Name: "inventory-run"}
+var InventoryRuns = NewTable(Schema[BucketConfigKey, InventoryRun]{Name: "inventory-run"})

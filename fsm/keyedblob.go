@@ -9,7 +9,7 @@ type KeyedBlob struct {
 }
 
 // keyedBlobs has the same keys as the records that the blobs belong to.
-var keyedBlobs = Table[string, KeyedBlob]{Name: "keyed-blob", Spanned: true}
+var keyedBlobs = NewTable(Schema[string, KeyedBlob]{Name: "keyed-blob", Spanned: true})
 
 // NewBlob is a blob that has been written for a command.
 type NewBlob struct {

@@ -42,12 +42,12 @@ func (p GrantPrincipal) ARN(v *View, account AccountID) string {
 }
 
 // KeyGrants has the grants of all keys. The key is KeyGrantKey.
-var KeyGrants = Table[string, KeyGrant]{
+var KeyGrants = NewTable(Schema[string, KeyGrant]{
 	Name: "key-grant",
 	Indexes: []TableIndex[KeyGrant]{{ByPrincipal, func(x *KeyGrant) []string {
 		return []string{string(x.Key) + "/" + string(x.Grantee), string(x.Account) + "/" + string(x.Retiring)}
 	}}},
-}
+})
 
 // KeyGrantKey returns the key of a grant in KeyGrants.
 func KeyGrantKey(key CustomerKeyID, id string) string { return Key(string(key), id) }

@@ -15,7 +15,7 @@ type KeyVersion struct {
 }
 
 // KeyRings has the ring of each account that has encrypted anything.
-var KeyRings = Table[AccountID, KeyRing]{Name: "key-ring"}
+var KeyRings = NewTable(Schema[AccountID, KeyRing]{Name: "key-ring"})
 
 // VolumeKeyUse names what a volume's data key is for. The key store binds the sealed key to it. Snapshots and clones have the key of
 // their volume, so the name is that of their lineage.
@@ -36,4 +36,4 @@ type EBSSettings struct {
 }
 
 // EBSSettingsOf has the settings of each account that has changed them.
-var EBSSettingsOf = Table[AccountID, EBSSettings]{Name: "ebs-settings"}
+var EBSSettingsOf = NewTable(Schema[AccountID, EBSSettings]{Name: "ebs-settings"})

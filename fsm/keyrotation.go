@@ -61,7 +61,7 @@ type KeyLink struct {
 func (r KeyRotation) Running() bool { return r.Step > KeyWanted }
 
 // KeyRotations has the rotations.
-var KeyRotations = Table[KeyKind, KeyRotation]{Name: "key-rotation"}
+var KeyRotations = NewTable(Schema[KeyKind, KeyRotation]{Name: "key-rotation"})
 
 // ReadCluster returns the record of the cluster. The decision is refused if it changes, which it also does when a node joins.
 func ReadCluster(d *Draft) (Cluster, bool) { return clusters.Read(d, theCluster) }

@@ -34,7 +34,7 @@ func keyOfUse(account AccountID, kind, id string) lastUsedKey {
 	return lastUsedKey(Key(string(account), kind, id))
 }
 
-var lastUses = Table[lastUsedKey, LastUsed]{Name: "iam-last-used"}
+var lastUses = NewTable(Schema[lastUsedKey, LastUsed]{Name: "iam-last-used"})
 
 // KeyLastUsed returns the last use of an access key, and whether it was ever used.
 func KeyLastUsed(v *View, account AccountID, id AccessKeyID) (LastUsed, bool) {

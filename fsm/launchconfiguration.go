@@ -13,7 +13,7 @@ type LaunchConfiguration struct {
 }
 
 // LaunchConfigurations has the launch configurations of all accounts. The key is LaunchConfigurationKey.
-var LaunchConfigurations = Table[string, LaunchConfiguration]{
+var LaunchConfigurations = NewTable(Schema[string, LaunchConfiguration]{
 	Name:  "launch-configuration",
 	Owner: func(x *LaunchConfiguration) AccountID { return x.Account },
 	ID:    func(x *LaunchConfiguration) string { return x.ID },
@@ -21,7 +21,7 @@ var LaunchConfigurations = Table[string, LaunchConfiguration]{
 		Type: "launch-configuration", Prefix: "lc", Service: "autoscaling", Quota: "launch-configurations", Limit: 200,
 		Trail: "AWS::AutoScaling::LaunchConfiguration",
 	},
-}
+})
 
 // LaunchConfigurationKey returns the key of an account's launch configuration.
 func LaunchConfigurationKey(account AccountID, name string) string { return Key(string(account), name) }

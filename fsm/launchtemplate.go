@@ -39,16 +39,16 @@ func versionKey(id LaunchTemplateID, number int64) string {
 
 var (
 	// LaunchTemplates is the table of launch templates.
-	LaunchTemplates = Table[LaunchTemplateID, LaunchTemplate]{
+	LaunchTemplates = NewTable(Schema[LaunchTemplateID, LaunchTemplate]{
 		Name: "launch-template", Owner: func(x *LaunchTemplate) AccountID { return x.Account }, Watch: dropVersions,
 		Is: Resource{
 			Type: "launch-template", Prefix: "lt", Service: "ec2", Trail: "AWS::EC2::LaunchTemplate", Quota: "launch-templates", Limit: 5_000,
 			Event: "Launch Template",
 		},
 		Indexes: []TableIndex[LaunchTemplate]{{ByName, func(x *LaunchTemplate) []string { return []string{string(x.Account) + "/" + x.Name} }}},
-	}
+	})
 	// LaunchTemplateVersions has the versions of all launch templates. A version is removed with its template.
-	LaunchTemplateVersions = Table[string, LaunchTemplateVersion]{Name: "launch-template-version"}
+	LaunchTemplateVersions = NewTable(Schema[string, LaunchTemplateVersion]{Name: "launch-template-version"})
 )
 
 // LaunchTemplateNamed returns an account's launch template of a name.

@@ -117,7 +117,7 @@ type TargetHealth struct {
 
 var (
 	// LoadBalancers has the load balancers of all accounts. The key is BalancerKey.
-	LoadBalancers = Table[string, LoadBalancer]{
+	LoadBalancers = NewTable(Schema[string, LoadBalancer]{
 		Name: "load-balancer", Owner: func(x *LoadBalancer) AccountID { return x.Account }, ID: func(x *LoadBalancer) string { return string(x.ID) },
 		Is: Resource{
 			Type: "load-balancer", Prefix: "elb", Service: "elasticloadbalancing", Quota: QuotaNLBs, Limit: 50, Trail: "AWS::ElasticLoadBalancingV2::LoadBalancer",
@@ -133,20 +133,20 @@ var (
 			}
 			return QuotaNLBs
 		},
-	}
+	})
 	// TargetGroups has the target groups of all accounts. The key is BalancerKey.
-	TargetGroups = Table[string, TargetGroup]{
+	TargetGroups = NewTable(Schema[string, TargetGroup]{
 		Name: "target-group", Owner: func(x *TargetGroup) AccountID { return x.Account }, ID: func(x *TargetGroup) string { return string(x.ID) }, Watch: dropHealth,
 		Is: Resource{
 			Type: "target-group", Prefix: "tg", Service: "elasticloadbalancing", Quota: "target-groups", Limit: 3_000, Trail: "AWS::ElasticLoadBalancingV2::TargetGroup",
 			Needs: []string{"vpc", "instance"},
 		},
 		Indexes: []TableIndex[TargetGroup]{{ByVPC, func(x *TargetGroup) []string { return under(x.VPC) }}},
-	}
+	})
 	// TargetHealths has what nodes have found out about targets. The key is TargetHealthKey.
-	TargetHealths = Table[string, TargetHealth]{
+	TargetHealths = NewTable(Schema[string, TargetHealth]{
 		Name: "target-health", Indexes: []TableIndex[TargetHealth]{{ByVPC, func(x *TargetHealth) []string { return under(x.VPC) }}},
-	}
+	})
 )
 
 // BalancerKey returns the key of an account's load balancer or target group.

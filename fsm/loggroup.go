@@ -53,13 +53,13 @@ type LogPolicy struct {
 
 var (
 	// LogGroups has the log groups of all accounts. The key is LogGroupKey.
-	LogGroups = Table[string, LogGroup]{
+	LogGroups = NewTable(Schema[string, LogGroup]{
 		Name: "log-group", Watch: dropLogPolicy,
 		Owner: func(x *LogGroup) AccountID { return x.Account }, ID: func(x *LogGroup) string { return string(x.ID) },
 		Is: Resource{Type: "log-group", Prefix: LogGroupPrefix, Service: "logs", Quota: "log-groups", Limit: 5_000},
-	}
+	})
 	// LogPolicies has their resource policies. The key is LogPolicy.Key.
-	LogPolicies = Table[string, LogPolicy]{Name: "log-policy"}
+	LogPolicies = NewTable(Schema[string, LogPolicy]{Name: "log-policy"})
 )
 
 // LogGroupKey returns the key of an account's group in LogGroups.

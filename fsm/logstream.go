@@ -15,11 +15,11 @@ import (
 //	log-batch           scope, class, time of the first event, number: see logbatch.go
 //	keyed-blob          number of a batch
 var (
-	logUsages         = Table[string, LogUsage]{Name: "log-usage", Spanned: true}
-	logStreams        = Table[string, LogStream]{Name: "log-stream", Spanned: true}
-	logStreamOrder    = Table[string, struct{}]{Name: "log-stream-order", Spanned: true}
-	deletedLogStreams = Table[string, struct{}]{Name: "log-stream-deleted", Spanned: true}
-	logBatches        = Table[string, LogBatch]{Name: "log-batch", Spanned: true}
+	logUsages         = NewTable(Schema[string, LogUsage]{Name: "log-usage", Spanned: true})
+	logStreams        = NewTable(Schema[string, LogStream]{Name: "log-stream", Spanned: true})
+	logStreamOrder    = NewTable(Schema[string, struct{}]{Name: "log-stream-order", Spanned: true})
+	deletedLogStreams = NewTable(Schema[string, struct{}]{Name: "log-stream-deleted", Spanned: true})
+	logBatches        = NewTable(Schema[string, LogBatch]{Name: "log-batch", Spanned: true})
 )
 
 // logBucket sorts before all buckets, for the same reason as queueBucket.
@@ -93,9 +93,9 @@ type LogStreamListing struct {
 
 // Read returns the streams.
 func (l LogStreamListing) Read(v *View) (page []LogStream, err error) {
-	keys := listedKeys(v, &logStreams, l)
+	keys := listedKeys(v, logStreams, l)
 	if l.ByTime {
-		keys = listedKeys(v, &logStreamOrder, l)
+		keys = listedKeys(v, logStreamOrder, l)
 	}
 	for key := range keys {
 		name := key[len(l.Group.key()):]

@@ -374,9 +374,9 @@ func TestEntriesAreAppliedWhileAReaderStaysOpen(t *testing.T) {
 func TestRecordThatCannotBeReadEndsTheViewWithAnError(t *testing.T) {
 	m := newMachine(t)
 	fill(t, m, 1)
-	wrong := Table[string, struct {
+	wrong := NewTable(Schema[string, struct {
 		ID int `cbor:"1,keyasint"`
-	}]{Name: Tokens.Name}
+	}]{Name: Tokens.Name})
 	err := m.View(func(v *View) error {
 		wrong.Get(v, "t-000001")
 		t.Error("a record of another type was read")

@@ -39,8 +39,8 @@ func (p ManagedPolicy) ARN() string { return p.Entity().ARN() }
 
 var policies = entities[ManagedPolicy]{
 	kind:    PolicyEntity,
-	records: Table[entityKey, ManagedPolicy]{Name: "iam-policy", Watch: watchEntity[ManagedPolicy](QuotaPolicies, "Policy")},
-	names:   Table[entityNameKey, EntityID]{Name: "iam-policy-name"},
+	records: NewTable(Schema[entityKey, ManagedPolicy]{Name: "iam-policy", Watch: watchEntity[ManagedPolicy](QuotaPolicies, "Policy")}),
+	names:   NewTable(Schema[entityNameKey, EntityID]{Name: "iam-policy-name"}),
 	quota:   QuotaPolicies, limit: "PoliciesPerAccount",
 }
 
@@ -48,7 +48,7 @@ var policies = entities[ManagedPolicy]{
 // on them, because AWS's quota is far away.
 const VersionsInUse = "policy-versions"
 
-var policyVersions = Table[pairKey, PolicyVersion]{Name: "iam-policy-version", Watch: watchVersion}
+var policyVersions = NewTable(Schema[pairKey, PolicyVersion]{Name: "iam-policy-version", Watch: watchVersion})
 
 func watchVersion(w *Writer, key pairKey, old, now *PolicyVersion) {
 	account, _, _ := strings.Cut(string(key), "\x00")

@@ -16,12 +16,12 @@ import (
 //	message-schedule  class, time, receipt, sequence number: see messageschedule.go
 //	message-once      deduplication key
 var (
-	backlogs        = Table[string, Backlog]{Name: "backlog", Spanned: true}
-	messages        = Table[string, Message]{Name: "message", Spanned: true}
-	messageContents = Table[string, MessageContent]{Name: "message-content", Spanned: true}
-	messageGroups   = Table[string, struct{}]{Name: "message-group", Spanned: true}
-	messageSchedule = Table[string, scheduled]{Name: "message-schedule", Spanned: true}
-	messageOnces    = Table[string, MessageOnce]{Name: "message-once", Spanned: true}
+	backlogs        = NewTable(Schema[string, Backlog]{Name: "backlog", Spanned: true})
+	messages        = NewTable(Schema[string, Message]{Name: "message", Spanned: true})
+	messageContents = NewTable(Schema[string, MessageContent]{Name: "message-content", Spanned: true})
+	messageGroups   = NewTable(Schema[string, struct{}]{Name: "message-group", Spanned: true})
+	messageSchedule = NewTable(Schema[string, scheduled]{Name: "message-schedule", Spanned: true})
+	messageOnces    = NewTable(Schema[string, MessageOnce]{Name: "message-once", Spanned: true})
 )
 
 // queueBucket is no valid name of a bucket, and sorts before all that are. Splits move the upper part of a span, so the

@@ -21,7 +21,7 @@ const (
 // meterStep is the number of records after which MeterBucket stops. It determines the state, so it must not change.
 const meterStep = 5000
 
-var meters = Table[BucketName, meter]{Name: "bucket-meter"}
+var meters = NewTable(Schema[BucketName, meter]{Name: "bucket-meter"})
 
 var meterKinds = []KindEntry{{1095, Index, func() Command { return new(MeterBucket) }}}
 
@@ -114,8 +114,8 @@ func (c *BucketCount) Step(v *View) (complete bool) {
 		}
 		return bytes
 	}
-	if countTable(c, v, &ObjectHeads, atObjects, size) && countTable(c, v, &VersionHeads, atVersions, size) &&
-		countTable(c, v, &Uploads, atUploads, parts) {
+	if countTable(c, v, ObjectHeads, atObjects, size) && countTable(c, v, VersionHeads, atVersions, size) &&
+		countTable(c, v, Uploads, atUploads, parts) {
 		c.Next = atEnd
 	}
 	return c.Next == atEnd

@@ -54,8 +54,8 @@ func keyOfMFA(account AccountID, pathAndName string) mfaKey {
 func (d MFADevice) key() mfaKey { return keyOfMFA(d.Account, d.Path+d.Name) }
 
 var (
-	mfaDevices = Table[mfaKey, MFADevice]{Name: "iam-mfa", Watch: watchMFA}
-	userMFA    = Table[userPartKey, mfaOfUser]{Name: "iam-user-mfa"}
+	mfaDevices = NewTable(Schema[mfaKey, MFADevice]{Name: "iam-mfa", Watch: watchMFA})
+	userMFA    = NewTable(Schema[userPartKey, mfaOfUser]{Name: "iam-user-mfa"})
 )
 
 // mfaOfUser maps a user to a device that is enabled for it.

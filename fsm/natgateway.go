@@ -29,7 +29,7 @@ type NATAddress struct {
 }
 
 // NATGateways are the NAT gateways of all accounts. Only those that exist are listed by their VPC and subnet.
-var NATGateways = Table[NATGatewayID, NATGateway]{
+var NATGateways = NewTable(Schema[NATGatewayID, NATGateway]{
 	Name: "nat-gateway", Owner: func(x *NATGateway) AccountID { return x.Account }, Given: func(x *NATGateway) bool { return x.Deleted != 0 },
 	Is: Resource{
 		Type: "natgateway", Prefix: "nat", Service: "ec2", Trail: "AWS::EC2::NatGateway", Quota: "nat-gateways", Limit: 1_000,
@@ -49,7 +49,7 @@ var NATGateways = Table[NATGatewayID, NATGateway]{
 			return under(x.Subnet)
 		}},
 	},
-}
+})
 
 // NATAddressesOf returns the addresses of a NAT gateway, the primary one first.
 func NATAddressesOf(v *View, x NATGateway) (out []NATAddress) {

@@ -50,7 +50,7 @@ type NetworkACLAssociation struct {
 }
 
 // NetworkACLs is the table of network ACLs.
-var NetworkACLs = Table[NetworkACLID, NetworkACL]{
+var NetworkACLs = NewTable(Schema[NetworkACLID, NetworkACL]{
 	Name: "network-acl", Owner: func(x *NetworkACL) AccountID { return x.Account }, Given: func(x *NetworkACL) bool { return x.Default },
 	InEveryVPC: defaultNetworkACL,
 	Is: Resource{
@@ -66,7 +66,7 @@ var NetworkACLs = Table[NetworkACLID, NetworkACL]{
 			return out
 		}},
 	},
-}
+})
 
 // allIPv4 returns the entry that allows all IPv4 packets of one direction.
 func allIPv4(egress bool) NetworkACLEntry {

@@ -34,7 +34,7 @@ const (
 )
 
 // NotificationTargets has the notification targets of the cluster, in the control group.
-var NotificationTargets = Table[string, NotificationTarget]{Name: "notification-target"}
+var NotificationTargets = NewTable(Schema[string, NotificationTarget]{Name: "notification-target"})
 
 // SecretContext binds a sealed field to its target.
 func (t *NotificationTarget) SecretContext(field string) string {
@@ -50,7 +50,7 @@ type NotifyCursor struct {
 }
 
 // NotifyCursors holds a single record, under notifyCursorKey.
-var NotifyCursors = Table[string, NotifyCursor]{Name: "notify-cursor"}
+var NotifyCursors = NewTable(Schema[string, NotifyCursor]{Name: "notify-cursor"})
 
 const notifyCursorKey = "cursor"
 
@@ -100,7 +100,7 @@ type NotifyBacklog struct {
 }
 
 // NotifyBacklogs has the backlogs of an index group.
-var NotifyBacklogs = Table[string, NotifyBacklog]{Name: "notify-backlog"}
+var NotifyBacklogs = NewTable(Schema[string, NotifyBacklog]{Name: "notify-backlog"})
 
 // WaitingMessage is a notification that its target has not taken yet.
 type WaitingMessage struct {
@@ -110,7 +110,7 @@ type WaitingMessage struct {
 }
 
 // waitingMessages are keyed by the target's name, a zero byte and the message's number in 16 hex digits.
-var waitingMessages = Table[string, WaitingMessage]{Name: "notify-message"}
+var waitingMessages = NewTable(Schema[string, WaitingMessage]{Name: "notify-message"})
 
 func waitingKey(target string, n uint64) string { return Key(target, fmt.Sprintf("%016x", n)) }
 

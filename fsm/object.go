@@ -86,12 +86,12 @@ type Object struct {
 }
 
 // Objects are the objects, of all buckets, whose keys belong to this index group. Versions has the older versions.
-var Objects = Table[ObjectID, Object]{
+var Objects = NewTable(Schema[ObjectID, Object]{
 	Name: "object", Spanned: true, Watch: meterObjects[ObjectID](atObjects), Watched: Metered[ObjectID],
-}
+})
 
 // ObjectHeads reads the records of Objects without the fields that a listing does not need.
-var ObjectHeads = Table[ObjectID, ObjectLine]{Name: Objects.Name, Spanned: true}
+var ObjectHeads = NewTable(Schema[ObjectID, ObjectLine]{Name: Objects.Name, Spanned: true})
 
 var objectKinds = []KindEntry{
 	{1010, Index, func() Command { return new(PutObject) }},

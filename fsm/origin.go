@@ -41,7 +41,7 @@ func (o *Origin) in(class Class) *Origin {
 
 // openCalls are the audit events of calls that have changed something and whose complete event is not yet recorded. The
 // key is the account, a zero byte and the event's id.
-var openCalls = Table[string, AuditEvent]{Name: "audit-open"}
+var openCalls = NewTable(Schema[string, AuditEvent]{Name: "audit-open"})
 
 // openCall records the call that the present command comes from.
 func (w *Writer) openCall() {

@@ -52,7 +52,7 @@ func (k *keptNotice) whole() Noticed {
 	return k.Object.expand(k.Noticed)
 }
 
-var notices = Table[noticeKey, keptNotice]{Name: "notice"}
+var notices = NewTable(Schema[noticeKey, keptNotice]{Name: "notice"})
 
 // Notices returns the notices of commands after an index of the log, in order. It returns max of them, and more if
 // needed to complete the last command.
@@ -97,14 +97,14 @@ func firstNotice(v *View, after uint64) noticeKey {
 }
 
 func firstPlace(v *View) uint64 {
-	if k, ok := notices.edge(v, false); ok {
+	if k, ok := notices.raw.edge(v, false); ok {
 		return binary.BigEndian.Uint64([]byte(k))
 	}
 	return 1
 }
 
 func lastPlace(v *View) uint64 {
-	if k, ok := notices.edge(v, true); ok {
+	if k, ok := notices.raw.edge(v, true); ok {
 		return binary.BigEndian.Uint64([]byte(k))
 	}
 	return 0

@@ -69,14 +69,14 @@ const PublicPath = "/aws/"
 
 var (
 	// Parameters has the parameters of all accounts. The key is ParameterKey.
-	Parameters = Table[string, Parameter]{
+	Parameters = NewTable(Schema[string, Parameter]{
 		Name: "parameter", Owner: func(x *Parameter) AccountID { return x.Account }, ID: func(x *Parameter) string { return string(x.ID) }, Watch: watchParameter,
 		Is: Resource{Type: "parameter", Prefix: "param", Service: "ssm", Quota: "parameters", Limit: 10_000},
-	}
+	})
 	// ParameterVersions has the versions of all parameters. A version is removed with its parameter.
-	ParameterVersions = Table[string, ParameterVersion]{Name: "parameter-version"}
+	ParameterVersions = NewTable(Schema[string, ParameterVersion]{Name: "parameter-version"})
 	// ImageAliases has the public parameters. The key is the name.
-	ImageAliases = Table[string, ImageAlias]{Name: "image-alias"}
+	ImageAliases = NewTable(Schema[string, ImageAlias]{Name: "image-alias"})
 )
 
 // ParameterKey returns the key of an account's parameter of a name. A slash before a name without other slashes makes no difference.

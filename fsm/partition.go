@@ -36,8 +36,8 @@ type partitionKey string
 const partitioningKey = "table"
 
 var (
-	partitioningTable = Table[string, Partitioning]{Name: "partitioning"}
-	partitionTable    = Table[partitionKey, Partition]{Name: "partition"}
+	partitioningTable = NewTable(Schema[string, Partitioning]{Name: "partitioning"})
+	partitionTable    = NewTable(Schema[partitionKey, Partition]{Name: "partition"})
 )
 
 func keyOfPartition(n uint16) partitionKey {

@@ -87,7 +87,7 @@ func (x *Peering) Shown(to AccountID, now int64) bool {
 }
 
 // Peerings is the table of peering connections. They belong to the account that has asked for them.
-var Peerings = Table[PeeringID, Peering]{
+var Peerings = NewTable(Schema[PeeringID, Peering]{
 	Name: "vpc-peering-connection", Owner: func(x *Peering) AccountID { return x.Requester.Account },
 	Guest: func(_ *View, x *Peering, who AccountID) bool { return x.Accepter.Account == who },
 	Is: Resource{
@@ -104,7 +104,7 @@ var Peerings = Table[PeeringID, Peering]{
 		}},
 		{ByAccepter, func(x *Peering) []string { return under(x.Accepter.Account) }},
 	},
-}
+})
 
 // PeeringBetween returns the active connection of two VPCs, if they have one.
 func PeeringBetween(v *View, a, b VPCID) (Peering, bool) {

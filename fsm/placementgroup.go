@@ -22,14 +22,14 @@ type PlacementGroup struct {
 }
 
 // PlacementGroups is the table of placement groups.
-var PlacementGroups = Table[PlacementGroupID, PlacementGroup]{
+var PlacementGroups = NewTable(Schema[PlacementGroupID, PlacementGroup]{
 	Name: "placement-group", Owner: func(x *PlacementGroup) AccountID { return x.Account },
 	Is: Resource{
 		Type: "placement-group", Prefix: "pg", Service: "ec2", Trail: "AWS::EC2::PlacementGroup", Quota: "placement-groups", Limit: 500,
 		Event: "Placement Group",
 	},
 	Indexes: []TableIndex[PlacementGroup]{{ByName, func(x *PlacementGroup) []string { return []string{string(x.Account) + "/" + x.Name} }}},
-}
+})
 
 // PlacementGroupNamed returns an account's placement group of a name.
 func PlacementGroupNamed(v *View, account AccountID, name string) (PlacementGroup, bool) {

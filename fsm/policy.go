@@ -34,11 +34,11 @@ type policyUse struct {
 }
 
 var (
-	inlinePolicies = Table[pairKey, InlinePolicy]{Name: "iam-inline-policy", Watch: watchPair[InlinePolicy]("Inline Policy")}          // key: entity, name
-	attachments    = Table[pairKey, PolicyAttachment]{Name: "iam-attachment", Watch: watchPair[PolicyAttachment]("Policy Attachment")} // key: entity, ARN
-	attachedTo     = Table[pairKey, membership]{Name: "iam-attached-to"}                                                               // key: ARN, entity
-	boundaryOf     = Table[pairKey, membership]{Name: "iam-boundary-of"}                                                               // key: ARN, entity
-	policyUses     = Table[pairKey, policyUse]{Name: "iam-policy-use"}                                                                 // key: ARN, ""
+	inlinePolicies = NewTable(Schema[pairKey, InlinePolicy]{Name: "iam-inline-policy", Watch: watchPair[InlinePolicy]("Inline Policy")})          // key: entity, name
+	attachments    = NewTable(Schema[pairKey, PolicyAttachment]{Name: "iam-attachment", Watch: watchPair[PolicyAttachment]("Policy Attachment")}) // key: entity, ARN
+	attachedTo     = NewTable(Schema[pairKey, membership]{Name: "iam-attached-to"})                                                               // key: ARN, entity
+	boundaryOf     = NewTable(Schema[pairKey, membership]{Name: "iam-boundary-of"})                                                               // key: ARN, entity
+	policyUses     = NewTable(Schema[pairKey, policyUse]{Name: "iam-policy-use"})                                                                 // key: ARN, ""
 )
 
 func InlinePolicyOf(v *View, account AccountID, owner EntityID, name string) (InlinePolicy, bool) {
@@ -75,7 +75,7 @@ func BoundaryUses(v *View, account AccountID, arn string, start EntityID) iter.S
 	return entitiesOf(v, boundaryOf, account, arn, start)
 }
 
-func entitiesOf(v *View, table Table[pairKey, membership], account AccountID, arn string, start EntityID) iter.Seq[EntityID] {
+func entitiesOf(v *View, table *Table[pairKey, membership], account AccountID, arn string, start EntityID) iter.Seq[EntityID] {
 	return func(yield func(EntityID) bool) {
 		for id := range pairsFrom(v, table, account, arn, string(start)) {
 			if !yield(EntityID(id)) {

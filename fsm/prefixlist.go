@@ -33,16 +33,16 @@ type PrefixListEntry struct {
 }
 
 // PrefixLists is the table of the prefix lists that accounts have made; see also PrefixListOf.
-var PrefixLists = Table[PrefixListID, PrefixList]{
+var PrefixLists = NewTable(Schema[PrefixListID, PrefixList]{
 	Name: "prefix-list", Watch: watchPrefixList, Owner: func(x *PrefixList) AccountID { return x.Account },
 	Is: Resource{
 		Type: "prefix-list", Prefix: "pl", Service: "ec2", Trail: "AWS::EC2::PrefixList", Quota: "prefix-lists", Limit: 100,
 		Event: "Prefix List",
 	},
-}
+})
 
 // prefixListVersions has the entries of each version: the list's id, a zero byte, the version (16 hex digits).
-var prefixListVersions = Table[string, []PrefixListEntry]{Name: "prefix-list-version"}
+var prefixListVersions = NewTable(Schema[string, []PrefixListEntry]{Name: "prefix-list-version"})
 
 // keptVersions is how many versions of a prefix list there are, including the present one.
 const keptVersions = 100

@@ -25,12 +25,12 @@ func (p InstanceProfile) ARN() string { return p.Entity().ARN() }
 
 var profiles = entities[InstanceProfile]{
 	kind:    ProfileEntity,
-	records: Table[entityKey, InstanceProfile]{Name: "iam-instance-profile", Watch: watchEntity[InstanceProfile](QuotaInstanceProfiles, "Instance Profile")},
-	names:   Table[entityNameKey, EntityID]{Name: "iam-instance-profile-name"},
+	records: NewTable(Schema[entityKey, InstanceProfile]{Name: "iam-instance-profile", Watch: watchEntity[InstanceProfile](QuotaInstanceProfiles, "Instance Profile")}),
+	names:   NewTable(Schema[entityNameKey, EntityID]{Name: "iam-instance-profile-name"}),
 	quota:   QuotaInstanceProfiles, limit: "InstanceProfilesPerAccount",
 }
 
-var profilesOfRole = Table[pairKey, membership]{Name: "iam-role-in-profile"}
+var profilesOfRole = NewTable(Schema[pairKey, membership]{Name: "iam-role-in-profile"})
 
 func InstanceProfileByID(v *View, account AccountID, id EntityID) (InstanceProfile, bool) {
 	return profiles.byID(v, account, id)

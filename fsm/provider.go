@@ -52,9 +52,9 @@ type oidcKey string
 
 func keyOfOIDC(account AccountID, url string) oidcKey { return oidcKey(Key(string(account), url)) }
 
-var oidcProviders = Table[oidcKey, OIDCProvider]{
+var oidcProviders = NewTable(Schema[oidcKey, OIDCProvider]{
 	Name: "iam-oidc-provider", Watch: watchRecord[oidcKey]("OIDC Provider", func(p OIDCProvider) (AccountID, string, string) { return p.Account, p.ARN(), p.URL }),
-}
+})
 
 func OIDCProviderByARN(v *View, account AccountID, arn string) (OIDCProvider, bool) {
 	url, ok := strings.CutPrefix(arn, oidcARN(account))

@@ -26,7 +26,7 @@ type PublicAccessExclusion struct {
 }
 
 // PublicAccessExclusions has the exclusions of all accounts.
-var PublicAccessExclusions = Table[PublicAccessExclusionID, PublicAccessExclusion]{
+var PublicAccessExclusions = NewTable(Schema[PublicAccessExclusionID, PublicAccessExclusion]{
 	Name: "public-access-exclusion", Owner: func(x *PublicAccessExclusion) AccountID { return x.Account },
 	Is: Resource{
 		Type: "vpc-block-public-access-exclusion", Prefix: "vpcbpa-exclude", Service: "ec2",
@@ -37,7 +37,7 @@ var PublicAccessExclusions = Table[PublicAccessExclusionID, PublicAccessExclusio
 		{ByVPC, func(x *PublicAccessExclusion) []string { return under(x.VPC) }},
 		{BySubnet, func(x *PublicAccessExclusion) []string { return under(x.Subnet) }},
 	},
-}
+})
 
 // RestrictedSubnets returns the subnets of a VPC that Block Public Access restricts.
 func RestrictedSubnets(v *View, vpc VPC) map[SubnetID]PublicAccess {

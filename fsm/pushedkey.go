@@ -17,7 +17,7 @@ type InstanceKeys struct {
 }
 
 // PushedKeys has them by instance.
-var PushedKeys = Table[InstanceID, InstanceKeys]{Name: "pushed-keys"}
+var PushedKeys = NewTable(Schema[InstanceID, InstanceKeys]{Name: "pushed-keys"})
 
 // ValidAt returns the keys that have not expired at now (Unix ms).
 func (x InstanceKeys) ValidAt(now int64) (out []PushedKey) {

@@ -74,11 +74,11 @@ type MoveTask struct {
 }
 
 // Queues has the queues of all accounts. The key is Queue.Key.
-var Queues = Table[string, Queue]{
+var Queues = NewTable(Schema[string, Queue]{
 	Name:  "queue",
 	Owner: func(x *Queue) AccountID { return x.Account }, ID: func(x *Queue) string { return string(x.ID) },
 	Is: Resource{Type: "queue", Prefix: QueuePrefix, Service: "sqs", Quota: "queues", Limit: 1_000},
-}
+})
 
 // QueueKey returns the key of an account's queue in Queues.
 func QueueKey(account AccountID, name string) string { return Key(string(account), name) }

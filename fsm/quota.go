@@ -56,7 +56,7 @@ var defaultQuotas = append([]Quota{
 // declaredQuotas returns the quotas whose default is part of a kind of resource.
 func declaredQuotas() (out []Quota) {
 	for _, t := range resources {
-		if r := t.resource(); r.Limit > 0 {
+		if r := t.is; r.Limit > 0 {
 			out = append(out, Quota{Name: r.Quota, Limit: r.Limit})
 		}
 	}
@@ -73,8 +73,8 @@ type (
 )
 
 var (
-	quotas = Table[string, quota]{Name: "quota"} // account, a zero byte, the quota's name
-	usages = Table[string, usage]{Name: "usage"} // the same key
+	quotas = NewTable(Schema[string, quota]{Name: "quota"}) // account, a zero byte, the quota's name
+	usages = NewTable(Schema[string, usage]{Name: "usage"}) // the same key
 )
 
 // UsedOf returns how much of a quota an account uses.
@@ -174,7 +174,7 @@ func (c *SetQuota) Check(v *View) error {
 		known = LevelReached(v, 3) // older members refuse it
 	}
 	for _, t := range resources {
-		if t.resource().Quota == c.Name && !LevelReached(v, 3) && !tableKnownAt(2, t.name()) {
+		if t.is.Quota == c.Name && !LevelReached(v, 3) && !tableKnownAt(2, t.name) {
 			known = false
 		}
 	}
@@ -208,7 +208,7 @@ func holds(v *View, account AccountID, entities bool) []string {
 	var out []string
 	given := map[string]int64{}
 	for _, t := range resources {
-		given[t.resource().Quota] = t.given(v, account)
+		given[t.is.Quota] = t.countGiven(v, account)
 	}
 	for _, x := range RecycleBin.By(v, ByAccount, string(account)) { // the account has deleted them
 		given[x.quota()]++

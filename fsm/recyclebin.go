@@ -25,13 +25,13 @@ type Recycled struct {
 }
 
 // RecycleBin has the retained resources of all accounts, by their ids. ByHour finds them by the end of their retention.
-var RecycleBin = Table[string, Recycled]{
+var RecycleBin = NewTable(Schema[string, Recycled]{
 	Name: "recycle-bin", Watch: countRecycled,
 	Indexes: []TableIndex[Recycled]{
 		{ByAccount, func(x *Recycled) []string { return under(x.Account) }},
 		{ByHour, func(x *Recycled) []string { return []string{hourOf(x.Until)} }},
 	},
-}
+})
 
 var recycleKinds = []KindEntry{
 	{580, Control, func() Command { return new(RestoreRecycled) }},

@@ -56,7 +56,7 @@ func fullBin(t *testing.T) *Machine {
 			}
 			cmd.Record(w)
 		}
-		RetentionRules.erase(w, recycler)
+		RetentionRules.raw.erase(w, recycler)
 	})
 	return m
 }

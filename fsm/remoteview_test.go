@@ -64,9 +64,9 @@ func TestARemoteViewReadsWhatTheLocalOneDoes(t *testing.T) {
 	})
 	for _, at := range []ObjectID{"", "a", "b\x00", "b\x004", "b\x00\xff", "c", "z"} {
 		sameRemotely(t, m, at, func(v *View) string {
-			first, _ := Objects.edge(v, false)
-			last, _ := Objects.edge(v, true)
-			_, uploads := Uploads.edge(v, true)
+			first, _ := Objects.raw.edge(v, false)
+			last, _ := Objects.raw.edge(v, true)
+			_, uploads := Uploads.raw.edge(v, true)
 			return fmt.Sprint(first, last, uploads, v.Records(), v.OwnedSpan(), Objects.Has(v.Unbounded(), at),
 				joinedKeys(Objects.Scan(v, at)), joinedKeys(Objects.From(v, at)), joinedKeys(Objects.From(v.Unbounded(), at)),
 				joinedKeys(Objects.Back(v, at, "")), joinedKeys(Objects.Back(v, "", at)))

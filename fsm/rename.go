@@ -36,13 +36,13 @@ type renameMark struct {
 
 var (
 	// pastRenames has the index of the command as its key, in 8 bytes, big endian.
-	pastRenames = Table[string, pastRename]{Name: "rename"}
+	pastRenames = NewTable(Schema[string, pastRename]{Name: "rename"})
 	// renameTokens has the tokens of pastRenames: see tokenKey.
-	renameTokens = Table[string, renameToken]{Name: "rename-token"}
+	renameTokens = NewTable(Schema[string, renameToken]{Name: "rename-token"})
 	// renamedBlobs has the last rename of each blob in pastRenames.
-	renamedBlobs = Table[blobKey, renameMark]{Name: "rename-blob"}
+	renamedBlobs = NewTable(Schema[blobKey, renameMark]{Name: "rename-blob"})
 	// forgottenRenames has one record: the last rename that was forgotten.
-	forgottenRenames = Table[string, renameMark]{Name: "rename-forgotten"}
+	forgottenRenames = NewTable(Schema[string, renameMark]{Name: "rename-forgotten"})
 )
 
 const lastForgotten = "last"

@@ -27,7 +27,7 @@ type RenameAttempt struct {
 }
 
 // RenameIntents are keyed by the source.
-var RenameIntents = Table[ObjectID, RenameIntent]{Name: "rename-intent", Spanned: true}
+var RenameIntents = NewTable(Schema[ObjectID, RenameIntent]{Name: "rename-intent", Spanned: true})
 
 // NotRenaming returns ErrMoved while a rename has locked a key, so that callers wait as they do for a split. Everything
 // that serves or changes a current object must check it: the object's blobs may belong to the destination already.
@@ -48,7 +48,7 @@ type RenameReceipt struct {
 }
 
 // RenameReceipts are keyed by Rename.ReceiptKey.
-var RenameReceipts = Table[string, RenameReceipt]{Name: "rename-receipt", Spanned: true}
+var RenameReceipts = NewTable(Schema[string, RenameReceipt]{Name: "rename-receipt", Spanned: true})
 
 // Committed reports whether the attempt has taken effect. v is of the destination's group.
 func (a *RenameAttempt) Committed(v *View) bool {

@@ -107,7 +107,7 @@ type DueReplica struct {
 }
 
 // DueReplicas has the copies that are due, of the objects of this index group.
-var DueReplicas = Table[ReplicaKey, DueReplica]{Name: "replica-due"}
+var DueReplicas = NewTable(Schema[ReplicaKey, DueReplica]{Name: "replica-due"})
 
 // queueReplicas records which copies of a version are due, after its own record was written.
 func queueReplicas(w *Writer, id ObjectID, o *Object) {
@@ -285,7 +285,7 @@ type Resync struct {
 }
 
 // Resyncs has the last search of each bucket.
-var Resyncs = Table[BucketName, Resync]{Name: "replica-resync"}
+var Resyncs = NewTable(Schema[BucketName, Resync]{Name: "replica-resync"})
 
 // PairsOfReplicas returns the pairs of buckets between which copies are due.
 func PairsOfReplicas(v *View) (pairs [][2]BucketName) {

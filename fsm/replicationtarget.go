@@ -27,4 +27,4 @@ func NewTargetKey(account AccountID, bucket BucketName) TargetKey {
 }
 
 // ReplicationTargets has the targets of all accounts.
-var ReplicationTargets = Table[TargetKey, ReplicationTarget]{Name: "replication-target"}
+var ReplicationTargets = NewTable(Schema[TargetKey, ReplicationTarget]{Name: "replication-target"})

@@ -37,7 +37,7 @@ func keyOfJob(account AccountID, kind JobType, id string) jobKey {
 	return jobKey(Key(string(account), string(kind), id))
 }
 
-var jobs = Table[jobKey, Job]{Name: "iam-job"}
+var jobs = NewTable(Schema[jobKey, Job]{Name: "iam-job"})
 
 func JobOf(v *View, account AccountID, kind JobType, id string) (Job, bool) {
 	if !validIAM(id, 1000) {

@@ -26,52 +26,36 @@ type Resource struct {
 	Needs []string
 }
 
-// resourceTable is a Table that declares a Resource.
-type resourceTable interface {
-	decidedTable
-	owner(v *View, id string) AccountID
-	sharedWith(v *View, account AccountID, id string) bool
-	ofAccount(v *View, account AccountID) iter.Seq[string]
-	given(v *View, account AccountID) int64
-	erase(w *Writer, account AccountID)
-	removeOf(d *Draft, account AccountID, most int) int
-	vpcOf(v *View, id string) VPCID
-	complete(d *Draft, vpc *VPC, newID func(prefix string) (string, error)) error
-	clear(d *Draft, vpc VPCID) string
-}
-
-func (t *Table[K, V]) resource() Resource { return t.Is }
-
-// owner returns the account that has the resource with that id, or "".
-func (t *Table[K, V]) owner(v *View, id string) AccountID {
-	if t.ID != nil {
-		for _, x := range t.By(v, ByID, id) {
-			return t.Owner(&x)
+// ownerOf returns the account that has the resource with that id, or "".
+func (t *rawTable) ownerOf(v *View, id string) AccountID {
+	if t.id != nil {
+		for _, x := range t.decoded(t.by(v, ByID, id)) {
+			return t.owner(x)
 		}
-	} else if x, ok := t.Get(v, K(id)); ok {
-		return t.Owner(&x)
+	} else if x, ok := t.load(v, id); ok {
+		return t.owner(x)
 	}
 	return ""
 }
 
 // ofAccount iterates over the ids of an account's resources.
-func (t *Table[K, V]) ofAccount(v *View, account AccountID) iter.Seq[string] {
+func (t *rawTable) ofAccount(v *View, account AccountID) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for k, x := range t.By(v, ByAccount, string(account)) {
-			if !yield(t.idOf(k, &x)) {
+		for k, x := range t.decoded(t.by(v, ByAccount, string(account))) {
+			if !yield(t.idOf(k, x)) {
 				return
 			}
 		}
 	}
 }
 
-// given counts the resources that Hive created for an account by itself.
-func (t *Table[K, V]) given(v *View, account AccountID) (n int64) {
-	if t.Given == nil {
+// countGiven counts the resources that Hive created for an account by itself.
+func (t *rawTable) countGiven(v *View, account AccountID) (n int64) {
+	if t.given == nil {
 		return 0
 	}
-	for _, x := range t.By(v, ByAccount, string(account)) {
-		if t.Given(&x) {
+	for _, x := range t.decoded(t.by(v, ByAccount, string(account))) {
+		if t.given(x) {
 			n++
 		}
 	}
@@ -79,23 +63,23 @@ func (t *Table[K, V]) given(v *View, account AccountID) (n int64) {
 }
 
 // erase removes the resources of an account, with their tags.
-func (t *Table[K, V]) erase(w *Writer, account AccountID) {
-	gone := map[K]string{}
-	for k, x := range t.By(&w.View, ByAccount, string(account)) {
-		gone[k] = t.idOf(k, &x)
+func (t *rawTable) erase(w *Writer, account AccountID) {
+	gone := map[string]string{}
+	for k, x := range t.decoded(t.by(&w.View, ByAccount, string(account))) {
+		gone[k] = t.idOf(k, x)
 	}
 	for _, k := range slices.Sorted(maps.Keys(gone)) {
-		t.Delete(w, k)
-		resourceTags.Delete(w, t.Is.tagged(gone[k]))
+		t.delete(w, k)
+		resourceTags.Delete(w, t.is.tagged(gone[k]))
 	}
 }
 
 // idOf returns the id of the resource under a key.
-func (t *Table[K, V]) idOf(key K, x *V) string {
-	if t.ID != nil {
-		return t.ID(x)
+func (t *rawTable) idOf(key string, x any) string {
+	if t.id != nil {
+		return t.id(x)
 	}
-	return string(key)
+	return key
 }
 
 // tagged returns the key of a resource in the table of tags.
@@ -117,16 +101,16 @@ func (r Resource) arn(account AccountID, id string) string {
 	return "arn:aws:" + r.Service + ":" + regionMark + ":" + string(account) + ":" + r.Type + "/" + id
 }
 
-func (t *Table[K, V]) quotaOf(x *V) string {
-	if t.QuotaFor != nil {
-		return t.QuotaFor(x)
+func (t *rawTable) quotaOf(x any) string {
+	if t.quotaFor != nil {
+		return t.quotaFor(x)
 	}
-	return t.Is.Quota
+	return t.is.Quota
 }
 
 // follow counts the resources of an account and publishes their changes.
-func (t *Table[K, V]) follow(w *Writer, key K, old, now *V) {
-	if t.Owner == nil {
+func (t *rawTable) follow(w *Writer, key string, old, now any) {
+	if t.owner == nil {
 		return
 	}
 	x, more, change := now, int64(0), "changed"
@@ -136,19 +120,19 @@ func (t *Table[K, V]) follow(w *Writer, key K, old, now *V) {
 	case now == nil:
 		x, more, change = old, -1, "deleted"
 	}
-	if t.Guest != nil && old != nil {
+	if t.guest != nil && old != nil {
 		t.dropGuestTags(w, t.idOf(key, x), now)
 	}
-	account := t.Owner(x)
+	account := t.owner(x)
 	if account == "" {
 		return
 	}
-	if t.Is.Quota != "" {
+	if t.is.Quota != "" {
 		w.count(account, t.quotaOf(x), more)
 	}
-	if t.Is.Event != "" {
+	if t.is.Event != "" {
 		id := t.idOf(key, x)
-		w.tellChange("aws."+t.Is.Service, t.Is.Event, account, t.Is.arn(account, id), id, change)
+		w.tellChange("aws."+t.is.Service, t.is.Event, account, t.is.arn(account, id), id, change)
 	}
 }
 
@@ -157,13 +141,13 @@ func Resources() []Resource {
 	var out []Resource
 	left := slices.Clone(resources)
 	for len(left) > 0 {
-		i := slices.IndexFunc(left, func(t resourceTable) bool {
-			return !slices.ContainsFunc(left, func(o resourceTable) bool { return slices.Contains(o.resource().Needs, t.resource().Type) })
+		i := slices.IndexFunc(left, func(t *rawTable) bool {
+			return !slices.ContainsFunc(left, func(o *rawTable) bool { return slices.Contains(o.is.Needs, t.is.Type) })
 		})
 		if i < 0 {
 			panic("fsm: kinds of resource need each other")
 		}
-		out = append(out, left[i].resource())
+		out = append(out, left[i].is)
 		left = slices.Delete(left, i, i+1)
 	}
 	return out
@@ -175,7 +159,7 @@ func ResourceOf(id string) (Resource, bool) {
 	if t == nil {
 		return Resource{}, false
 	}
-	return t.resource(), true
+	return t.is, true
 }
 
 // TypeOf returns the type of the resource that an id belongs to, or "" when the id does not tell.
@@ -184,12 +168,12 @@ func TypeOf(id string) string {
 	return r.Type
 }
 
-func tableOf(id string) resourceTable {
+func tableOf(id string) *rawTable {
 	if strings.HasPrefix(id, bucketARN) {
-		return &Buckets
+		return Buckets.raw
 	}
 	for _, t := range resources {
-		if rest, ok := strings.CutPrefix(id, t.resource().Prefix); ok && strings.HasPrefix(rest, "-") {
+		if rest, ok := strings.CutPrefix(id, t.is.Prefix); ok && strings.HasPrefix(rest, "-") {
 			return t
 		}
 	}
@@ -199,13 +183,13 @@ func tableOf(id string) resourceTable {
 // ResourceExists reports whether an account has a resource. id is its id, or BucketName.Resource for a bucket.
 func ResourceExists(v *View, account AccountID, id string) bool {
 	t := tableOf(id)
-	return t != nil && account != "" && t.owner(v, strings.TrimPrefix(id, bucketARN)) == account
+	return t != nil && account != "" && t.ownerOf(v, strings.TrimPrefix(id, bucketARN)) == account
 }
 
 // ResourcesOf returns the ids of an account's resources of a type.
 func ResourcesOf(v *View, account AccountID, kind string) (out []string) {
 	for _, t := range resources {
-		if t.resource().Type == kind {
+		if t.is.Type == kind {
 			out = slices.AppendSeq(out, t.ofAccount(v, account))
 		}
 	}
@@ -216,19 +200,19 @@ func ResourcesOf(v *View, account AccountID, kind string) (out []string) {
 // nothing but their record.
 func RemoveOf(d *Draft, account AccountID, kind string, most int) int {
 	for _, t := range resources {
-		if t.resource().Type == kind {
+		if t.is.Type == kind {
 			return t.removeOf(d, account, most)
 		}
 	}
 	return 0
 }
 
-func (t *Table[K, V]) removeOf(d *Draft, account AccountID, most int) (n int) {
-	for key := range t.KeysBy(d.v, ByAccount, string(account)) {
+func (t *rawTable) removeOf(d *Draft, account AccountID, most int) (n int) {
+	for key := range t.keysBy(d.v, ByAccount, string(account)) {
 		if n == most {
 			break
 		}
-		t.Remove(d, key)
+		t.remove(d, key)
 		n++
 	}
 	return n

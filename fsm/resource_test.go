@@ -83,7 +83,7 @@ func oneOfEach(w *Writer, account AccountID) {
 	Buckets.Put(w, "bucket", Bucket{Owner: account})
 	for _, t := range resources {
 		for id := range t.ofAccount(&w.View, account) {
-			putTags(w, account, t.resource().tagged(id), []Tag{{Key: "k", Value: "v"}})
+			putTags(w, account, t.is.tagged(id), []Tag{{Key: "k", Value: "v"}})
 		}
 	}
 }
@@ -99,7 +99,7 @@ func TestAnErasedAccountLeavesNoResourceOfAnyKind(t *testing.T) {
 	change(t, m, func(w *Writer) { oneOfEach(w, account) })
 	view(t, m, func(v *View) {
 		for _, r := range resources {
-			kind := r.resource()
+			kind := r.is
 			ids := slices.Collect(r.ofAccount(v, account))
 			if len(ids) != 1 {
 				t.Fatalf("%d resources of type %s: oneOfEach has to make one", len(ids), kind.Type)

@@ -27,10 +27,10 @@ type RetentionRule struct {
 }
 
 // RetentionRules has the rules of all accounts.
-var RetentionRules = Table[RetentionRuleID, RetentionRule]{
+var RetentionRules = NewTable(Schema[RetentionRuleID, RetentionRule]{
 	Name: "retention-rule", Owner: func(x *RetentionRule) AccountID { return x.Account },
 	Is: Resource{Type: "rule", Prefix: "rbin", Service: "rbin", Quota: "retention-rules", Limit: 250, Trail: "AWS::Rbin::Rule"},
-}
+})
 
 // Identifier returns the id that clients know.
 func (x *RetentionRule) Identifier() string {

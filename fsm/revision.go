@@ -1,14 +1,21 @@
 package fsm
 
-// Revision returns a function that reads the revision of a record in a view of its own. The revision of a missing
-// record is 0. The table's records must embed Meta.
-func (t *Table[K, V]) Revision(state interface{ View(func(*View) error) error }, key K) func() (uint64, error) {
-	return func() (rev uint64, err error) {
-		err = state.View(func(v *View) error {
-			record, _ := t.Get(v, key)
-			rev = any(&record).(interface{ rev() uint64 }).rev()
-			return nil
-		})
-		return rev, err
-	}
+// viewer is a state that can be read.
+type viewer interface{ View(func(*View) error) error }
+
+// recordRef names a record of a state.
+type recordRef struct {
+	state viewer
+	table *rawTable
+	key   string
+}
+
+// revision returns the record's current revision, or 0 if it is missing.
+func (r recordRef) revision() (rev uint64, err error) {
+	err = r.state.View(func(v *View) error {
+		record, _ := r.table.load(v, r.key)
+		rev = record.(interface{ rev() uint64 }).rev()
+		return nil
+	})
+	return rev, err
 }

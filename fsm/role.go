@@ -62,8 +62,8 @@ func (r Role) ARN() string { return r.Entity().ARN() }
 
 var roles = entities[Role]{
 	kind:    RoleEntity,
-	records: Table[entityKey, Role]{Name: "iam-role", Watch: watchEntity[Role](QuotaRoles, "Role")},
-	names:   Table[entityNameKey, EntityID]{Name: "iam-role-name"},
+	records: NewTable(Schema[entityKey, Role]{Name: "iam-role", Watch: watchEntity[Role](QuotaRoles, "Role")}),
+	names:   NewTable(Schema[entityNameKey, EntityID]{Name: "iam-role-name"}),
 	quota:   QuotaRoles, limit: "RolesPerAccount",
 }
 

@@ -50,7 +50,7 @@ func (x *RouteTable) IsMain() bool {
 }
 
 // RouteTables is the table of route tables.
-var RouteTables = Table[RouteTableID, RouteTable]{
+var RouteTables = NewTable(Schema[RouteTableID, RouteTable]{
 	Name: "route-table", Owner: func(x *RouteTable) AccountID { return x.Account }, Given: (*RouteTable).IsMain, InEveryVPC: mainRouteTable,
 	Is: Resource{
 		Type: "route-table", Prefix: "rtb", Service: "ec2", Trail: "AWS::EC2::RouteTable", Quota: "route-tables", Limit: 5_000,
@@ -73,7 +73,7 @@ var RouteTables = Table[RouteTableID, RouteTable]{
 			return out
 		}},
 	},
-}
+})
 
 func mainRouteTable(vpc *VPC, id string) RouteTable {
 	return RouteTable{

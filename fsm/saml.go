@@ -50,9 +50,9 @@ type samlKey string
 
 func keyOfSAML(account AccountID, name string) samlKey { return samlKey(Key(string(account), name)) }
 
-var samlProviders = Table[samlKey, SAMLProvider]{
+var samlProviders = NewTable(Schema[samlKey, SAMLProvider]{
 	Name: "iam-saml-provider", Watch: watchRecord[samlKey]("SAML Provider", func(p SAMLProvider) (AccountID, string, string) { return p.Account, p.ARN(), p.UUID }),
-}
+})
 
 func SAMLProviderByARN(v *View, account AccountID, arn string) (SAMLProvider, bool) {
 	name, ok := strings.CutPrefix(arn, samlPrefix(account))

@@ -115,23 +115,23 @@ type ScalingActivity struct {
 
 var (
 	// ScalingGroups has the groups of all accounts. The key is ScalingGroupKey.
-	ScalingGroups = Table[string, ScalingGroup]{
+	ScalingGroups = NewTable(Schema[string, ScalingGroup]{
 		Name: "scaling-group", Owner: func(x *ScalingGroup) AccountID { return x.Account }, ID: func(x *ScalingGroup) string { return string(x.ID) }, Watch: dropScaled,
 		Is: Resource{
 			Type: "auto-scaling-group", Prefix: "asg", Service: "autoscaling", Quota: "auto-scaling-groups", Limit: 500, Trail: "AWS::AutoScaling::AutoScalingGroup",
 			Needs: []string{"instance", "launch-template", "launch-configuration", "subnet"},
 		},
-	}
+	})
 	// ScalingMembers has the instances of all groups.
-	ScalingMembers = Table[InstanceID, ScalingMember]{
+	ScalingMembers = NewTable(Schema[InstanceID, ScalingMember]{
 		Name: "scaling-member", Watch: tellHooks,
 		Indexes: []TableIndex[ScalingMember]{
 			{ByScalingGroup, func(x *ScalingMember) []string { return under(x.Group) }},
 			{ByAccount, func(x *ScalingMember) []string { return under(x.Account) }},
 		},
-	}
+	})
 	// ScalingActivities has the histories of all groups. The key is ScalingActivityKey.
-	ScalingActivities = Table[string, ScalingActivity]{
+	ScalingActivities = NewTable(Schema[string, ScalingActivity]{
 		Name: "scaling-activity", Watch: tellActivity,
 		Indexes: []TableIndex[ScalingActivity]{{ByUnfinished, func(x *ScalingActivity) []string {
 			if x.Ended != 0 {
@@ -139,7 +139,7 @@ var (
 			}
 			return under(x.Group)
 		}}},
-	}
+	})
 )
 
 // ScalingGroupKey returns the key of an account's group.

@@ -14,4 +14,4 @@ type ScalingMessage struct {
 }
 
 // ScalingMessages has the messages by their account, and then by their time.
-var ScalingMessages = Table[string, ScalingMessage]{Name: "scaling-message"}
+var ScalingMessages = NewTable(Schema[string, ScalingMessage]{Name: "scaling-message"})

@@ -40,7 +40,7 @@ type HookWait struct {
 }
 
 // ScalingParts has the parts of all groups. The key is ScalingPart.Key. A part is removed with its group.
-var ScalingParts = Table[string, ScalingPart]{Name: "scaling-part"}
+var ScalingParts = NewTable(Schema[string, ScalingPart]{Name: "scaling-part"})
 
 // Key returns the part's key.
 func (x *ScalingPart) Key() string { return ScalingPartKey(x.Account, x.GroupName, x.Kind, x.Name) }

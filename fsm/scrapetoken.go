@@ -13,7 +13,7 @@ const ScrapeTokenContext = "scrape-token"
 const scrapeTokenKey = "metrics"
 
 // ScrapeTokens has the token.
-var ScrapeTokens = Table[string, ScrapeToken]{Name: "scrape-token"}
+var ScrapeTokens = NewTable(Schema[string, ScrapeToken]{Name: "scrape-token"})
 
 // ScrapeTokenOf returns the token, and whether there is one.
 func ScrapeTokenOf(v *View) (ScrapeToken, bool) { return ScrapeTokens.Get(v, scrapeTokenKey) }

@@ -34,23 +34,18 @@ type SealedValue struct {
 }
 
 // sealedTable is a table whose records have sealed values.
-type sealedTable interface {
-	AnyTable
-	sealedFrom(v *View, start string) iter.Seq2[string, SealedValue]
-	reseal(w *Writer, x Resealed)
+type sealedTable struct {
+	table  *rawTable
+	values func(key string, record any) []SealedValue
 }
 
-// sealedRecords implements sealedTable.
-type sealedRecords[K ~string, V any] struct {
-	*Table[K, V]
-	values func(K, *V) []SealedValue
-}
+func (t sealedTable) name() string { return t.table.name }
 
-func (t sealedRecords[K, V]) sealedFrom(v *View, start string) iter.Seq2[string, SealedValue] {
+func (t sealedTable) sealedFrom(v *View, start string) iter.Seq2[string, SealedValue] {
 	return func(yield func(string, SealedValue) bool) {
-		for key, record := range t.From(v, K(start)) {
-			for _, x := range t.values(key, &record) {
-				if len(*x.Value) > 0 && !yield(string(key), x) {
+		for key, record := range t.table.decoded(t.table.scan(v, start, "")) {
+			for _, x := range t.values(key, record) {
+				if len(*x.Value) > 0 && !yield(key, x) {
 					return
 				}
 			}
@@ -58,121 +53,121 @@ func (t sealedRecords[K, V]) sealedFrom(v *View, start string) iter.Seq2[string,
 	}
 }
 
-func (t sealedRecords[K, V]) reseal(w *Writer, x Resealed) {
-	record, ok := t.Get(&w.View, K(x.Key))
+func (t sealedTable) reseal(w *Writer, x Resealed) {
+	record, ok := t.table.load(&w.View, x.Key)
 	if !ok {
 		return
 	}
-	for _, have := range t.values(K(x.Key), &record) {
+	for _, have := range t.values(x.Key, record) {
 		if bytes.Equal(*have.Value, x.Old) {
 			*have.Value = x.New
-			quiet := *t.Table
-			quiet.Watch, quiet.Is = nil, Resource{}
-			quiet.Put(w, K(x.Key), record)
+			quiet := *t.table
+			quiet.watch, quiet.is = nil, Resource{}
+			quiet.put(w, x.Key, record)
 			return
 		}
 	}
 }
 
 func sealedIn[K ~string, V any](t *Table[K, V], values func(*V) []SealedValue) sealedTable {
-	return sealedBy(t, func(_ K, x *V) []SealedValue { return values(x) })
+	return sealedTable{t.raw, func(_ string, x any) []SealedValue { return values(x.(*V)) }}
 }
 
 // sealedBy is sealedIn for values that need the key of their record.
 func sealedBy[K ~string, V any](t *Table[K, V], values func(K, *V) []SealedValue) sealedTable {
-	return sealedRecords[K, V]{t, values}
+	return sealedTable{t.raw, func(key string, x any) []SealedValue { return values(K(key), x.(*V)) }}
 }
 
 // sealedTables are all such tables. No index group has any: the keys of objects are sealed with those of their accounts.
 var sealedTables = []sealedTable{
-	sealedIn(&clusters, func(x *Cluster) []SealedValue {
+	sealedIn(clusters, func(x *Cluster) []SealedValue {
 		return []SealedValue{{Value: &x.CAKey, Context: SealedCAKey}, {Value: &x.SigningPrivate, Context: SealedSigningKey}, {Value: &x.GossipKey, Context: SealedGossipKey}}
 	}),
-	sealedIn(&accessKeys, func(x *AccessKey) []SealedValue {
+	sealedIn(accessKeys, func(x *AccessKey) []SealedValue {
 		return []SealedValue{{Value: &x.Secret, Context: x.ID.SealContext()}}
 	}),
-	sealedIn(&userCredentials, func(x *UserCredential) []SealedValue {
+	sealedIn(userCredentials, func(x *UserCredential) []SealedValue {
 		return []SealedValue{{Value: &x.Secret, Context: x.SealContext()}}
 	}),
-	sealedIn(&loginProfiles, func(x *LoginProfile) []SealedValue {
+	sealedIn(loginProfiles, func(x *LoginProfile) []SealedValue {
 		out := []SealedValue{{Value: &x.Hash, Context: x.SealContext()}}
 		for i := range x.Previous {
 			out = append(out, SealedValue{Value: &x.Previous[i], Context: x.SealContext()})
 		}
 		return out
 	}),
-	sealedIn(&mfaDevices, func(x *MFADevice) []SealedValue { return []SealedValue{{Value: &x.Seed, Context: x.SealContext()}} }),
-	sealedIn(&serverCertificates, func(x *ServerCertificate) []SealedValue {
+	sealedIn(mfaDevices, func(x *MFADevice) []SealedValue { return []SealedValue{{Value: &x.Seed, Context: x.SealContext()}} }),
+	sealedIn(serverCertificates, func(x *ServerCertificate) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: x.SealContext()}}
 	}),
-	sealedIn(&Certificates, func(x *Certificate) []SealedValue {
+	sealedIn(Certificates, func(x *Certificate) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: x.SealContext()}}
 	}),
-	sealedIn(&AccountCAs, func(x *AccountCA) []SealedValue {
+	sealedIn(AccountCAs, func(x *AccountCA) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: x.SealContext()}}
 	}),
-	sealedIn(&samlProviders, func(x *SAMLProvider) (out []SealedValue) {
+	sealedIn(samlProviders, func(x *SAMLProvider) (out []SealedValue) {
 		for i := range x.Keys {
 			out = append(out, SealedValue{Value: &x.Keys[i].Secret, Context: x.Keys[i].SealContext()})
 		}
 		return out
 	}),
-	sealedIn(&tokenIssuers, func(x *TokenIssuer) (out []SealedValue) {
+	sealedIn(tokenIssuers, func(x *TokenIssuer) (out []SealedValue) {
 		for i := range x.Keys {
 			out = append(out, SealedValue{Value: &x.Keys[i].Secret, Context: x.Keys[i].SealContext()})
 		}
 		return out
 	}),
-	sealedIn(&ParameterVersions, func(x *ParameterVersion) []SealedValue {
+	sealedIn(ParameterVersions, func(x *ParameterVersion) []SealedValue {
 		return []SealedValue{{Value: &x.Sealed, Context: x.SealContext()}}
 	}),
-	sealedBy(&SecretValues, func(key string, x *SecretValue) []SealedValue {
+	sealedBy(SecretValues, func(key string, x *SecretValue) []SealedValue {
 		return []SealedValue{{Value: &x.Sealed, Context: SecretValueContext(key)}}
 	}),
-	sealedIn(&Subscriptions, func(x *Subscription) []SealedValue {
+	sealedIn(Subscriptions, func(x *Subscription) []SealedValue {
 		return []SealedValue{{Value: &x.Sealed, Context: x.SealContext()}}
 	}),
-	sealedIn(&DBInstances, func(x *DBInstance) []SealedValue {
+	sealedIn(DBInstances, func(x *DBInstance) []SealedValue {
 		return []SealedValue{{Value: &x.Token, Context: x.TokenContext()}, {Value: &x.Verifier, Context: x.VerifierContext()}}
 	}),
-	sealedIn(&DBBackups, func(x *DBBackup) []SealedValue {
+	sealedIn(DBBackups, func(x *DBBackup) []SealedValue {
 		return []SealedValue{{Value: &x.Passphrase, Context: x.SealContext()}}
 	}),
-	sealedIn(&CustomerKeys, func(x *CustomerKey) (out []SealedValue) {
+	sealedIn(CustomerKeys, func(x *CustomerKey) (out []SealedValue) {
 		for i := range x.Versions {
 			out = append(out, SealedValue{Value: &x.Versions[i].Sealed, Context: CustomerKeyContext(x.ID, x.Versions[i].Number)})
 		}
 		return out
 	}),
-	sealedIn(&ReplicationTargets, func(x *ReplicationTarget) []SealedValue {
+	sealedIn(ReplicationTargets, func(x *ReplicationTarget) []SealedValue {
 		return []SealedValue{{Value: &x.Secret, Context: x.SealContext()}}
 	}),
-	sealedIn(&NotificationTargets, func(x *NotificationTarget) []SealedValue {
+	sealedIn(NotificationTargets, func(x *NotificationTarget) []SealedValue {
 		return []SealedValue{{Value: &x.URL, Context: x.SecretContext("url")}, {Value: &x.Token, Context: x.SecretContext("token")}}
 	}),
-	sealedIn(&BGPPeers, func(x *BGPPeer) []SealedValue {
+	sealedIn(BGPPeers, func(x *BGPPeer) []SealedValue {
 		return []SealedValue{{Value: &x.Password, Context: x.PasswordContext()}}
 	}),
-	sealedIn(&EndpointCertificates, func(x *EndpointCertificate) []SealedValue {
+	sealedIn(EndpointCertificates, func(x *EndpointCertificate) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: SealedEndpointKey}}
 	}),
-	sealedIn(&ACMEAccounts, func(x *ACMEAccount) []SealedValue {
+	sealedIn(ACMEAccounts, func(x *ACMEAccount) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: SealedACMEKey}}
 	}),
-	sealedIn(&IdentitySigners, func(x *IdentitySigner) []SealedValue {
+	sealedIn(IdentitySigners, func(x *IdentitySigner) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: SealedIdentityKey}}
 	}),
-	sealedIn(&SSOProviders, func(x *SSOProvider) []SealedValue {
+	sealedIn(SSOProviders, func(x *SSOProvider) []SealedValue {
 		return []SealedValue{{Value: &x.ClientSecret, Context: SealedSSOSecret}}
 	}),
-	sealedIn(&ScrapeTokens, func(x *ScrapeToken) []SealedValue {
+	sealedIn(ScrapeTokens, func(x *ScrapeToken) []SealedValue {
 		return []SealedValue{{Value: &x.Token, Context: ScrapeTokenContext}}
 	}),
-	sealedIn(&BackupPlans, func(x *BackupPlan) []SealedValue { return []SealedValue{{Value: &x.To.Secret, Context: BackupSecret}} }),
-	sealedBy(&TPMs, func(id InstanceID, x *TPM) []SealedValue {
+	sealedIn(BackupPlans, func(x *BackupPlan) []SealedValue { return []SealedValue{{Value: &x.To.Secret, Context: BackupSecret}} }),
+	sealedBy(TPMs, func(id InstanceID, x *TPM) []SealedValue {
 		return []SealedValue{{Value: &x.State, Context: TPMContext(id)}}
 	}),
-	sealedBy(&KeyRings, func(account AccountID, x *KeyRing) (out []SealedValue) {
+	sealedBy(KeyRings, func(account AccountID, x *KeyRing) (out []SealedValue) {
 		for i := range x.Versions {
 			out = append(out, SealedValue{Value: &x.Versions[i].Sealed, Context: AccountKeyContext(account, x.Versions[i].Number)})
 		}
@@ -183,17 +178,17 @@ var sealedTables = []sealedTable{
 // dataKeyTables are the tables with data keys, of each class of groups.
 var dataKeyTables = map[Class][]sealedTable{
 	Control: {
-		sealedIn(&Volumes, func(x *Volume) []SealedValue {
+		sealedIn(Volumes, func(x *Volume) []SealedValue {
 			return []SealedValue{{Value: &x.Key, Context: VolumeKeyUse(x.Lineage), Account: x.Holder()}}
 		}),
-		sealedIn(&Snapshots, func(x *Snapshot) []SealedValue {
+		sealedIn(Snapshots, func(x *Snapshot) []SealedValue {
 			return []SealedValue{{Value: &x.Key, Context: VolumeKeyUse(x.Lineage), Account: x.Holder()}}
 		}),
 	},
 	Index: {
-		sealedBy(&Objects, func(id ObjectID, x *Object) []SealedValue { return x.Crypt.dataKey(id) }),
-		sealedBy(&Versions, func(id VersionKey, x *Object) []SealedValue { return x.Crypt.dataKey(ObjectID(id)) }),
-		sealedBy(&Uploads, func(id UploadKey, x *Upload) []SealedValue { return x.Crypt.dataKey(ObjectID(id)) }),
+		sealedBy(Objects, func(id ObjectID, x *Object) []SealedValue { return x.Crypt.dataKey(id) }),
+		sealedBy(Versions, func(id VersionKey, x *Object) []SealedValue { return x.Crypt.dataKey(ObjectID(id)) }),
+		sealedBy(Uploads, func(id UploadKey, x *Upload) []SealedValue { return x.Crypt.dataKey(ObjectID(id)) }),
 	},
 }
 
@@ -280,7 +275,7 @@ func sealedNamed(table string) (sealedTable, bool) {
 			return t, true
 		}
 	}
-	return nil, false
+	return sealedTable{}, false
 }
 
 // Check accepts every command, because Record only replaces what is still there.

@@ -26,7 +26,7 @@ var sealedOtherwise = []string{
 func TestARotationOfTheSealKeyRenewsEverySealedField(t *testing.T) {
 	reached := map[string]bool{}
 	for _, table := range sealedTables {
-		fields := table.(interface{ sealedFields() []string }).sealedFields()
+		fields := table.sealedFields()
 		if len(fields) == 0 {
 			t.Errorf("table %s has no sealed values", table.name())
 		}
@@ -141,8 +141,8 @@ func TestKeysAreNotRotatedBeforeAllNodesKnowHow(t *testing.T) {
 }
 
 // sealedFields names the fields that the table reports as sealed.
-func (t sealedRecords[K, V]) sealedFields() (fields []string) {
-	record, named := new(V), map[*[]byte]string{}
+func (t sealedTable) sealedFields() (fields []string) {
+	record, named := t.table.newRecord(), map[*[]byte]string{}
 	fillByName(reflect.ValueOf(record).Elem(), "")
 	nameBytes(reflect.ValueOf(record).Elem(), "", named)
 	for _, x := range t.values("1", record) {

@@ -73,13 +73,13 @@ const QuotaSecretKiB = "secret-kib"
 
 var (
 	// Secrets has the secrets of all accounts. The key is Secret.Key.
-	Secrets = Table[string, Secret]{
+	Secrets = NewTable(Schema[string, Secret]{
 		Name: "secret", Watch: watchSecret,
 		Owner: func(x *Secret) AccountID { return x.Account }, ID: func(x *Secret) string { return string(x.ID) },
 		Is: Resource{Type: "secret", Prefix: "secret", Service: "secretsmanager", Quota: "secrets", Limit: 10_000},
-	}
+	})
 	// SecretValues has the values by Secret.ValueKey. A value is removed with its version.
-	SecretValues = Table[string, SecretValue]{Name: "secret-value", Watch: countSecretValue}
+	SecretValues = NewTable(Schema[string, SecretValue]{Name: "secret-value", Watch: countSecretValue})
 )
 
 // SecretKey returns the key of an account's secret in Secrets.

@@ -26,7 +26,7 @@ type SecurityGroupRule struct {
 }
 
 // SecurityGroupRules are the rules of all security groups that have rules of their own; see RulesOf.
-var SecurityGroupRules = Table[SecurityGroupRuleID, SecurityGroupRule]{
+var SecurityGroupRules = NewTable(Schema[SecurityGroupRuleID, SecurityGroupRule]{
 	Name: "security-group-rule", Owner: func(x *SecurityGroupRule) AccountID { return x.Account },
 	Is: Resource{
 		Type: "security-group-rule", Prefix: "sgr", Service: "ec2", Trail: "AWS::EC2::SecurityGroupRule", Event: "Security Group Rule",
@@ -37,7 +37,7 @@ var SecurityGroupRules = Table[SecurityGroupRuleID, SecurityGroupRule]{
 		{ByPeer, func(x *SecurityGroupRule) []string { return under(x.Peer) }},
 		{ByPrefixList, func(x *SecurityGroupRule) []string { return under(x.PrefixList) }},
 	},
-}
+})
 
 // RulesOf returns the rules of a security group in order of id. A group that is not Ruled was made by a version that knew default groups
 // alone, and has their rules.

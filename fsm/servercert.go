@@ -55,10 +55,10 @@ func keyOfCert(account AccountID, name string) certNameKey {
 	return certNameKey(Key(string(account), strings.ToLower(name)))
 }
 
-var serverCertificates = Table[certNameKey, ServerCertificate]{
+var serverCertificates = NewTable(Schema[certNameKey, ServerCertificate]{
 	Name:  "iam-server-certificate",
 	Watch: watchRecord[certNameKey]("Server Certificate", func(c ServerCertificate) (AccountID, string, string) { return c.Account, c.ARN(), string(c.ID) }),
-}
+})
 
 // ServerCertificateByName finds a server certificate of an account by its name, ignoring case.
 func ServerCertificateByName(v *View, account AccountID, name string) (ServerCertificate, bool) {

@@ -25,7 +25,7 @@ type NodeSize struct {
 const placingKey = "objects"
 
 // Placings has the record.
-var Placings = Table[string, Placing]{Name: "placing"}
+var Placings = NewTable(Schema[string, Placing]{Name: "placing"})
 
 // PlacingOf returns the wishes of the operators.
 func PlacingOf(v *View) Placing {

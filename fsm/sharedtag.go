@@ -25,12 +25,12 @@ func seenByGuest(v *View, account AccountID, id string) bool {
 	return t != nil && t.sharedWith(v, account, id)
 }
 
-func (t *Table[K, V]) sharedWith(v *View, account AccountID, id string) bool {
-	if t.Guest == nil {
+func (t *rawTable) sharedWith(v *View, account AccountID, id string) bool {
+	if t.guest == nil {
 		return false
 	}
-	x, ok := t.Get(v, K(id))
-	return ok && t.Owner(&x) != account && t.Guest(v, &x, account)
+	x, ok := t.load(v, id)
+	return ok && t.owner(x) != account && t.guest(v, x, account)
 }
 
 // TagChange is a command that changes tags of an account's own resources. Earlier versions have it too.
@@ -56,7 +56,7 @@ func TagShared(v *View, c TagChange) (Command, error) {
 		switch {
 		case seenByGuest(v, account, id):
 			key = Key(string(account), id)
-			d.read(tableOf(id).name(), "", id)
+			d.read(tableOf(id).name, "", id)
 		case !ResourceExists(v, account, id):
 			return nil, RefuseID(ErrNotFound, id)
 		}
@@ -74,10 +74,10 @@ func TagShared(v *View, c TagChange) (Command, error) {
 }
 
 // dropGuestTags removes the tags of those accounts that no longer see a resource of another account. x is nil when the resource is removed.
-func (t *Table[K, V]) dropGuestTags(w *Writer, id string, x *V) {
+func (t *rawTable) dropGuestTags(w *Writer, id string, x any) {
 	var gone []string
 	for key, tags := range resourceTags.By(&w.View, ByResource, id) {
-		if key != id && (x == nil || !t.Guest(&w.View, x, tags.Account)) {
+		if key != id && (x == nil || !t.guest(&w.View, x, tags.Account)) {
 			gone = append(gone, key)
 		}
 	}

@@ -28,10 +28,10 @@ type PolicyRun struct {
 }
 
 // SnapshotPolicies has the lifecycle policies of all accounts.
-var SnapshotPolicies = Table[SnapshotPolicyID, SnapshotPolicy]{
+var SnapshotPolicies = NewTable(Schema[SnapshotPolicyID, SnapshotPolicy]{
 	Name: "snapshot-policy", Owner: func(x *SnapshotPolicy) AccountID { return x.Account }, Watch: tellPolicyError,
 	Is: Resource{Type: "policy", Prefix: "policy", Service: "dlm", Quota: "lifecycle-policies", Limit: 100, Trail: "AWS::DLM::LifecyclePolicy", Needs: []string{"snapshot"}},
-}
+})
 
 // ARN returns the policy's ARN.
 func (x *SnapshotPolicy) ARN(region string) string {

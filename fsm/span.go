@@ -42,7 +42,7 @@ const (
 	spanKey   = "span"
 )
 
-var ownedSpans = Table[string, OwnedSpan]{Name: spanTable}
+var ownedSpans = NewTable(Schema[string, OwnedSpan]{Name: spanTable})
 
 // SpanTable changes when keys enter or leave an index group.
 var SpanTable AnyTable = ownedSpans
@@ -111,23 +111,23 @@ func catchMoved(err *error) {
 	}
 }
 
-func (t *Table[K, V]) mustOwn(v *View, key K) {
-	if t.Spanned && !v.unbounded && v.Owns(ObjectID(key)) != nil {
+func (t *rawTable) mustOwn(v *View, key string) {
+	if t.spanned && !v.unbounded && v.Owns(ObjectID(key)) != nil {
 		panic(movedKey{})
 	}
 }
 
 // scan is View.scan, limited to the span if that applies to the table.
-func (t *Table[K, V]) scan(v *View, start, prefix K) iter.Seq2[[]byte, []byte] {
-	if !t.Spanned || v.unbounded {
-		return v.scan(t.Name, []byte(start), []byte(prefix))
+func (t *rawTable) scan(v *View, start, prefix string) storedRecords {
+	if !t.spanned || v.unbounded {
+		return v.scan(t.name, []byte(start), []byte(prefix))
 	}
 	span, ok := v.Span()
 	if !ok {
 		return func(func([]byte, []byte) bool) {}
 	}
 	span.Start = max(span.Start, ObjectID(start))
-	return v.scanSpan(t.Name, span, []byte(prefix))
+	return v.scanSpan(t.name, span, []byte(prefix))
 }
 
 func (v *View) scanSpan(table string, span Span, prefix []byte) iter.Seq2[[]byte, []byte] {

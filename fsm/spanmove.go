@@ -109,7 +109,7 @@ func (c *AdoptKeys) Record(w *Writer) {
 			(&MeterBucket{Bucket: b.Name}).Record(w)
 		}
 	}
-	_, metered := meters.edge(&w.View, false)
+	_, metered := meters.raw.edge(&w.View, false)
 	for i := range c.Records {
 		c.Records[i].put(w, metered)
 	}
@@ -196,7 +196,7 @@ func (c *DropKeys) Record(w *Writer) {
 			break
 		}
 	}
-	_, metered := meters.edge(&w.View, false)
+	_, metered := meters.raw.edge(&w.View, false)
 	for i := range gone {
 		gone[i].drop(w, metered)
 	}

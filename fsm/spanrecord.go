@@ -46,8 +46,8 @@ type spanPosition struct {
 // spanRecords iterates over the records of a span from a position on. Each comes with those that it refers to.
 func spanRecords(v *View, span Span, from spanPosition) iter.Seq2[spanPosition, []MovedRecord] {
 	return func(yield func(spanPosition, []MovedRecord) bool) {
-		_, manifests := Manifests.edge(v, false)
-		_, owed := owedTable.edge(v, false)
+		_, manifests := Manifests.raw.edge(v, false)
+		_, owed := owedTable.raw.edge(v, false)
 		for ; from.table < len(spannedTables); from = (spanPosition{table: from.table + 1}) {
 			table := spannedTables[from.table]
 			for k, raw := range v.scanSpan(table, Span{max(span.Start, ObjectID(from.key)), span.End}, nil) {
@@ -56,9 +56,9 @@ func spanRecords(v *View, span Span, from spanPosition) iter.Seq2[spanPosition, 
 				case table == Uploads.Name:
 					records = appendParts(records, v, UploadKey(k))
 				case table == keyedBlobs.Name && owed:
-					records = appendOwed(records, v, &keyedBlobs.record(records[0].Record).Ref)
+					records = appendOwed(records, v, &recordOf(keyedBlobs, records[0].Record).Ref)
 				case (table == Objects.Name || table == Versions.Name) && (manifests || owed):
-					records = appendContent(records, v, Objects.record(records[0].Record))
+					records = appendContent(records, v, recordOf(Objects, records[0].Record))
 				}
 				if !yield(spanPosition{from.table, string(k)}, records) {
 					return
@@ -101,7 +101,7 @@ func appendParts(records []MovedRecord, v *View, upload UploadKey) []MovedRecord
 	for k, raw := range v.scan(Parts.Name, []byte(id), []byte(id)) {
 		part := movedRecord(Parts.Name, k, raw)
 		part.Upload = upload
-		records = appendOwed(append(records, part), v, Parts.record(part.Record).Blob)
+		records = appendOwed(append(records, part), v, recordOf(Parts, part.Record).Blob)
 	}
 	return records
 }
@@ -130,7 +130,7 @@ func dueReplicasIn(v *View, span Span, from string) iter.Seq2[[]byte, []byte] {
 // put writes the record in its new group. metered is false if the group has no meters.
 func (r *MovedRecord) put(w *Writer, metered bool) {
 	if r.Table == owedTable.Name {
-		row := owedTable.record(r.Record)
+		row := recordOf(owedTable, r.Record)
 		if old, ok := OwedOf(&w.View, row.Ref.ID); ok {
 			dropOwed(w, old)
 		}
@@ -152,7 +152,7 @@ func (r *MovedRecord) put(w *Writer, metered bool) {
 // drop deletes the record in its old group.
 func (r *MovedRecord) drop(w *Writer, metered bool) {
 	if r.Table == owedTable.Name {
-		dropOwed(w, *owedTable.record(r.Record))
+		dropOwed(w, *recordOf(owedTable, r.Record))
 		return
 	}
 	if metered {
@@ -171,11 +171,11 @@ func (r *MovedRecord) meter(w *Writer, sign int64) {
 func (r *MovedRecord) metered() (table, key string, bytes int64) {
 	switch r.Table {
 	case Objects.Name:
-		return atObjects, string(r.Key), ObjectHeads.record(r.Record).Size
+		return atObjects, string(r.Key), recordOf(ObjectHeads, r.Record).Size
 	case Versions.Name:
-		return atVersions, string(r.Key), VersionHeads.record(r.Record).Size
+		return atVersions, string(r.Key), recordOf(VersionHeads, r.Record).Size
 	case Parts.Name:
-		return atUploads, string(r.Upload), Parts.record(r.Record).Size
+		return atUploads, string(r.Upload), recordOf(Parts, r.Record).Size
 	}
 	return "", "", 0
 }

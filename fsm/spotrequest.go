@@ -34,14 +34,14 @@ type SpotRequest struct {
 }
 
 // SpotRequests is the table of Spot Instance requests.
-var SpotRequests = Table[SpotRequestID, SpotRequest]{
+var SpotRequests = NewTable(Schema[SpotRequestID, SpotRequest]{
 	Name: "spot-request", Owner: func(x *SpotRequest) AccountID { return x.Account },
 	Is: Resource{
 		Type: "spot-instances-request", Prefix: "sir", Service: "ec2", Trail: "AWS::EC2::SpotInstanceRequest",
 		Quota: "spot-instance-requests", Limit: 20_000, Needs: []string{"instance"},
 	},
 	Indexes: []TableIndex[SpotRequest]{{ByState, func(x *SpotRequest) []string { return under(x.State) }}},
-}
+})
 
 // checkSpotRequests refuses requests that have changed since their Rev (ErrConflict), and new ones beyond the quota
 // (ErrLimit). The Rev of a new request is 0.

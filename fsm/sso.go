@@ -25,7 +25,7 @@ type SSOMapping struct {
 }
 
 // SSOProviders has the provider under the key Singleton.
-var SSOProviders = Table[string, SSOProvider]{Name: "sso-provider"}
+var SSOProviders = NewTable(Schema[string, SSOProvider]{Name: "sso-provider"})
 
 // SSOPrincipal represents single sign-on in an account's trust policies. It is not named after the issuer, because an
 // account's own IAM provider for that issuer would then bypass the mappings.

@@ -27,7 +27,7 @@ func IsStorageQuota(name string) bool {
 }
 
 // QuotaTable is for watching the limits of all quotas.
-func QuotaTable() AnyTable { return &quotas }
+func QuotaTable() AnyTable { return quotas }
 
 // ByteQuotas are the byte quotas of all accounts and buckets.
 type ByteQuotas struct {

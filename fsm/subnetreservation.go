@@ -21,11 +21,11 @@ const (
 )
 
 // SubnetReservations is the table of subnet CIDR reservations.
-var SubnetReservations = Table[SubnetReservationID, SubnetReservation]{
+var SubnetReservations = NewTable(Schema[SubnetReservationID, SubnetReservation]{
 	Name: "subnet-reservation", Owner: func(x *SubnetReservation) AccountID { return x.Account },
 	Is: Resource{
 		Type: "subnet-cidr-reservation", Prefix: "scr", Service: "ec2", Trail: "AWS::EC2::SubnetCidrReservation", Quota: "subnet-cidr-reservations",
 		Limit: 1_000, Event: "Subnet CIDR Reservation", Needs: []string{"subnet"},
 	},
 	Indexes: []TableIndex[SubnetReservation]{{BySubnet, func(x *SubnetReservation) []string { return under(x.Subnet) }}},
-}
+})

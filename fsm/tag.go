@@ -20,13 +20,13 @@ type ResourceTags struct {
 // MaxResourceTags is how many tags a resource can have.
 const MaxResourceTags = 50
 
-var resourceTags = Table[string, ResourceTags]{
+var resourceTags = NewTable(Schema[string, ResourceTags]{
 	Name: "resource-tags",
 	Indexes: []TableIndex[ResourceTags]{
 		{ByAccount, func(x *ResourceTags) []string { return under(x.Account) }},
 		{ByResource, func(x *ResourceTags) []string { return []string{x.Resource} }},
 	},
-}
+})
 
 // TagsOf returns the tags that its owner has given to a resource, in order of key.
 func TagsOf(v *View, resource string) []Tag {
@@ -175,10 +175,10 @@ type ClientToken struct {
 	Created int64     `cbor:"6,keyasint"` // Unix ms
 }
 
-var clientTokens = Table[string, ClientToken]{
+var clientTokens = NewTable(Schema[string, ClientToken]{
 	Name:    "client-token",
 	Indexes: []TableIndex[ClientToken]{{ByHour, func(x *ClientToken) []string { return []string{hourOf(x.Created)} }}},
-}
+})
 
 // hourOf returns the hour of a time (Unix ms) as text that sorts by time.
 func hourOf(ms int64) string { return fmt.Sprintf("%016x", ms/time.Hour.Milliseconds()) }

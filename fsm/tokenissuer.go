@@ -30,12 +30,12 @@ func (k TokenKey) SealContext() string { return "token-key/" + k.ID }
 const maxTokenKeys = 64
 
 var (
-	tokenIssuers = Table[AccountID, TokenIssuer]{
+	tokenIssuers = NewTable(Schema[AccountID, TokenIssuer]{
 		Name: "iam-token-issuer", Watch: watchRecord[AccountID]("Token Issuer", func(i TokenIssuer) (AccountID, string, string) {
 			return i.Account, "arn:aws:iam::" + string(i.Account) + ":root", i.ID
 		}),
-	}
-	tokenIssuerIDs = Table[string, issuerOwner]{Name: "iam-token-issuer-id"}
+	})
+	tokenIssuerIDs = NewTable(Schema[string, issuerOwner]{Name: "iam-token-issuer-id"})
 )
 
 // issuerOwner maps an issuer's id to its account.

@@ -47,13 +47,13 @@ type Subscription struct {
 
 var (
 	// Topics has the topics of all accounts. The key is Topic.Key.
-	Topics = Table[string, Topic]{
+	Topics = NewTable(Schema[string, Topic]{
 		Name: "topic", Watch: dropSubscriptions,
 		Owner: func(x *Topic) AccountID { return x.Account }, ID: func(x *Topic) string { return string(x.ID) },
 		Is: Resource{Type: "topic", Prefix: TopicPrefix, Service: "sns", Quota: "topics", Limit: 1_000},
-	}
+	})
 	// Subscriptions has the subscriptions of all topics. The key is Subscription.Key.
-	Subscriptions = Table[string, Subscription]{
+	Subscriptions = NewTable(Schema[string, Subscription]{
 		Name:  "subscription",
 		Owner: func(x *Subscription) AccountID { return x.Account }, ID: func(x *Subscription) string { return string(x.ID) },
 		Indexes: []TableIndex[Subscription]{{ByEndpoint, func(x *Subscription) []string { return under(x.EndpointKey()) }}},
@@ -61,7 +61,7 @@ var (
 			Type: "subscription", Prefix: SubscriptionPrefix, Service: "sns", Quota: "subscriptions", Limit: 5_000,
 			Needs: []string{"topic"},
 		},
-	}
+	})
 )
 
 // TopicKey returns the key of an account's topic in Topics.
@@ -132,7 +132,7 @@ func dropSubscriptions(w *Writer, _ string, old, now *Topic) {
 
 // HasTopicQueue reports whether the queue with an ID belongs to a topic or a subscription that exists.
 func HasTopicQueue(v *View, id QueueID) bool {
-	return Topics.owner(v, string(id)) != "" || Subscriptions.owner(v, string(id)) != ""
+	return Topics.raw.ownerOf(v, string(id)) != "" || Subscriptions.raw.ownerOf(v, string(id)) != ""
 }
 
 // HasDestination reports whether an ARN is that of an account's queue or topic.

@@ -16,7 +16,7 @@ type EndorsementKey struct {
 }
 
 // TPMs has a record for each instance with a TPM, from its first start until it is terminated.
-var TPMs = Table[InstanceID, TPM]{Name: "tpm"}
+var TPMs = NewTable(Schema[InstanceID, TPM]{Name: "tpm"})
 
 // TPMContext binds the state of a TPM to its instance.
 func TPMContext(id InstanceID) string { return "tpm/" + string(id) }

@@ -33,7 +33,7 @@ type MutualTLS struct {
 }
 
 // TrustStores has the trust stores of all accounts. The key is BalancerKey.
-var TrustStores = Table[string, TrustStore]{
+var TrustStores = NewTable(Schema[string, TrustStore]{
 	Name:  "trust-store",
 	Owner: func(x *TrustStore) AccountID { return x.Account },
 	ID:    func(x *TrustStore) string { return string(x.ID) },
@@ -41,7 +41,7 @@ var TrustStores = Table[string, TrustStore]{
 		Type: "trust-store", Prefix: "ts", Service: "elasticloadbalancing", Quota: "trust-stores", Limit: 20,
 		Trail: "AWS::ElasticLoadBalancingV2::TrustStore",
 	},
-}
+})
 
 // Key returns the trust store's key.
 func (x *TrustStore) Key() string { return BalancerKey(x.Account, x.Name) }

@@ -72,9 +72,9 @@ type Manifest struct {
 
 // Uploads has the open uploads and Parts their parts. Manifests has the parts of completed ones.
 var (
-	Uploads   = Table[UploadKey, Upload]{Name: "upload", Spanned: true}
-	Parts     = Table[PartKey, Part]{Name: "part"}
-	Manifests = Table[UploadID, Manifest]{Name: "manifest"}
+	Uploads   = NewTable(Schema[UploadKey, Upload]{Name: "upload", Spanned: true})
+	Parts     = NewTable(Schema[PartKey, Part]{Name: "part"})
+	Manifests = NewTable(Schema[UploadID, Manifest]{Name: "manifest"})
 )
 
 var uploadKinds = []KindEntry{

@@ -28,8 +28,8 @@ func (u User) ARN() string { return u.Entity().ARN() }
 
 var users = entities[User]{
 	kind:    UserEntity,
-	records: Table[entityKey, User]{Name: "iam-user", Watch: watchEntity[User](QuotaUsers, "User")},
-	names:   Table[entityNameKey, EntityID]{Name: "iam-user-name"},
+	records: NewTable(Schema[entityKey, User]{Name: "iam-user", Watch: watchEntity[User](QuotaUsers, "User")}),
+	names:   NewTable(Schema[entityNameKey, EntityID]{Name: "iam-user-name"}),
 	quota:   QuotaUsers, limit: "UsersPerAccount",
 }
 

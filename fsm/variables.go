@@ -10,7 +10,7 @@ type UEFIVariables struct {
 }
 
 // VariablesOf has a record for each instance whose firmware has stored something, or whose image had variables.
-var VariablesOf = Table[InstanceID, UEFIVariables]{Name: "uefi-variables"}
+var VariablesOf = NewTable(Schema[InstanceID, UEFIVariables]{Name: "uefi-variables"})
 
 func giveFirstVariables(w *Writer, i Instance) {
 	if i.SecureBoot {

@@ -76,15 +76,15 @@ func (k VersionKey) Split() (ObjectID, VersionID) {
 
 // Versions has the delete markers, and the objects that newer versions have replaced. If the newest version of a key is
 // an object, it is in Objects, so that buckets with and without versions are read and listed in the same way.
-var Versions = Table[VersionKey, Object]{
+var Versions = NewTable(Schema[VersionKey, Object]{
 	Name: "object-version", Spanned: true, Watch: meterObjects[VersionKey](atVersions), Watched: Metered[VersionKey],
-}
+})
 
 // VersionHeads reads the records of Versions without the fields that a listing does not need.
-var VersionHeads = Table[VersionKey, ObjectLine]{Name: Versions.Name, Spanned: true}
+var VersionHeads = NewTable(Schema[VersionKey, ObjectLine]{Name: Versions.Name, Spanned: true})
 
 // nullVersions has the key's null version if that is in Versions.
-var nullVersions = Table[ObjectID, nullVersion]{Name: "null-version", Spanned: true}
+var nullVersions = NewTable(Schema[ObjectID, nullVersion]{Name: "null-version", Spanned: true})
 
 type nullVersion struct {
 	Version VersionID `cbor:"1,keyasint,omitempty"`

@@ -23,7 +23,7 @@ func vocabularyNow(t *testing.T) map[string]string {
 		out[fmt.Sprint(kind)] = fieldsOf(t, reflect.TypeOf(row.New()))
 	}
 	for name, table := range decided {
-		record := table.(interface{ recordType() reflect.Type }).recordType()
+		record := reflect.TypeOf(table.newRecord())
 		out["table "+name] = cmp.Or(fieldsOf(t, record), "()") // a record can be a plain value
 	}
 	for _, bucket := range indexBuckets {
@@ -32,8 +32,6 @@ func vocabularyNow(t *testing.T) map[string]string {
 	}
 	return out
 }
-
-func (*Table[K, V]) recordType() reflect.Type { return reflect.TypeFor[V]() }
 
 // fieldsOf returns the numbers of a type's fields, and of their fields, in the form of the vocabulary files.
 func fieldsOf(t *testing.T, typ reflect.Type) string {

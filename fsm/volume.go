@@ -91,7 +91,7 @@ func (x Volume) State() string {
 
 // Tables of the control group about volumes.
 var (
-	Volumes = Table[VolumeID, Volume]{
+	Volumes = NewTable(Schema[VolumeID, Volume]{
 		Name: "volume", Watch: watchVolume,
 		Owner: func(x *Volume) AccountID {
 			if x.Builder != "" {
@@ -104,8 +104,8 @@ var (
 			{ByNode, func(x *Volume) []string { return under(append(slices.Clone(x.Replicas), x.Owner)...) }},
 			{ByLineage, func(x *Volume) []string { return under(x.Lineage) }},
 		},
-	}
-	Snapshots = Table[SnapshotID, Snapshot]{
+	})
+	Snapshots = NewTable(Schema[SnapshotID, Snapshot]{
 		Name: "ebs-snapshot", Watch: watchSnapshot, Owner: func(x *Snapshot) AccountID { return x.Account },
 		Guest: func(v *View, x *Snapshot, who AccountID) bool { return x.UsableBy(v, who) },
 		Is: Resource{
@@ -117,9 +117,9 @@ var (
 			{ByState, func(x *Snapshot) []string { return under(x.State) }},
 			{ByLauncher, sharers},
 		},
-	}
+	})
 	// devices maps each device of an instance to its volume. The key is the instance, a zero byte and the device.
-	devices = Table[string, VolumeID]{Name: "device"}
+	devices = NewTable(Schema[string, VolumeID]{Name: "device"})
 )
 
 // VolumesOf returns the volumes attached to an instance, in order of device. Attachment is the instance's own.

@@ -160,22 +160,22 @@ type InterfacePermission struct {
 
 // Tables of the control group about networks.
 var (
-	VPCs = Table[VPCID, VPC]{
+	VPCs = NewTable(Schema[VPCID, VPC]{
 		Name: "vpc", Watch: watchVPC, Owner: func(x *VPC) AccountID { return x.Account }, Given: func(x *VPC) bool { return x.Default },
 		Is: Resource{
 			Type: "vpc", Prefix: "vpc", Service: "ec2", Trail: "AWS::EC2::VPC", Quota: QuotaVPCs, Event: "VPC",
 			Needs: []string{"dhcp-options"},
 		},
-	}
-	Subnets = Table[SubnetID, Subnet]{
+	})
+	Subnets = NewTable(Schema[SubnetID, Subnet]{
 		Name: "subnet", Owner: func(x *Subnet) AccountID { return x.Account }, Given: func(x *Subnet) bool { return x.Default },
 		Is: Resource{
 			Type: "subnet", Prefix: "subnet", Service: "ec2", Trail: "AWS::EC2::Subnet", Quota: QuotaSubnets, Event: "Subnet",
 			Needs: []string{"vpc"},
 		},
 		Indexes: []TableIndex[Subnet]{{ByVPC, func(x *Subnet) []string { return under(x.VPC) }}, {ByState, subnetStates}},
-	}
-	SecurityGroups = Table[SecurityGroupID, SecurityGroup]{
+	})
+	SecurityGroups = NewTable(Schema[SecurityGroupID, SecurityGroup]{
 		Name: "security-group", Owner: func(x *SecurityGroup) AccountID { return x.Account },
 		Given: func(x *SecurityGroup) bool { return x.Name == "default" }, InEveryVPC: defaultSecurityGroup,
 		Is: Resource{
@@ -183,8 +183,8 @@ var (
 			Event: "Security Group", Needs: []string{"vpc"},
 		},
 		Indexes: []TableIndex[SecurityGroup]{{ByVPC, func(x *SecurityGroup) []string { return under(x.VPC) }}},
-	}
-	Interfaces = Table[InterfaceID, Interface]{
+	})
+	Interfaces = NewTable(Schema[InterfaceID, Interface]{
 		Name: "interface", Watch: watchInterface, Owner: func(x *Interface) AccountID { return x.Account },
 		Is: Resource{
 			Type: "network-interface", Prefix: "eni", Service: "ec2", Trail: "AWS::EC2::NetworkInterface", Quota: QuotaInterfaces,
@@ -196,15 +196,15 @@ var (
 			{ByInstance, func(x *Interface) []string { return under(x.Instance) }},
 			{BySecurityGroup, func(x *Interface) []string { return under(x.Groups...) }},
 		},
-	}
+	})
 
 	// vpcNumbers has the VPC of each VNI (8 hex digits).
-	vpcNumbers = Table[string, VPCID]{Name: "vpc-vni"}
+	vpcNumbers = NewTable(Schema[string, VPCID]{Name: "vpc-vni"})
 	// defaultVPCs has the default VPC of each account.
-	defaultVPCs = Table[AccountID, VPCID]{Name: "vpc-default"}
+	defaultVPCs = NewTable(Schema[AccountID, VPCID]{Name: "vpc-default"})
 	// addresses has the interface of each address in use: the subnet, a zero byte, the address. It has the prefix in place of the address
 	// for IPv6 prefixes, because they have too many addresses to list.
-	addresses = Table[string, InterfaceID]{Name: "address"}
+	addresses = NewTable(Schema[string, InterfaceID]{Name: "address"})
 )
 
 // defaultSecurityGroup returns the security group that interfaces have unless another is named. Its rules follow from it, until they are
@@ -343,16 +343,16 @@ func VPCOf(v *View, id string) VPCID {
 	return t.vpcOf(v, id)
 }
 
-func (t *Table[K, V]) vpcOf(v *View, id string) VPCID {
-	i := slices.IndexFunc(t.Indexes, func(ix TableIndex[V]) bool { return ix.Name == ByVPC })
+func (t *rawTable) vpcOf(v *View, id string) VPCID {
+	i := slices.IndexFunc(t.indexes, func(ix rawIndex) bool { return ix.name == ByVPC })
 	if i < 0 {
 		return ""
 	}
-	x, ok := t.Get(v, K(id))
+	x, ok := t.load(v, id)
 	if !ok {
 		return ""
 	}
-	for _, id := range t.Indexes[i].Of(&x) {
+	for _, id := range t.indexes[i].of(x) {
 		return VPCID(id)
 	}
 	return ""
@@ -368,19 +368,19 @@ func CompleteVPC(d *Draft, vpc *VPC, newID func(prefix string) (string, error)) 
 	return nil
 }
 
-func (t *Table[K, V]) complete(d *Draft, vpc *VPC, newID func(prefix string) (string, error)) error {
-	if t.InEveryVPC == nil {
+func (t *rawTable) complete(d *Draft, vpc *VPC, newID func(prefix string) (string, error)) error {
+	if t.inEveryVPC == nil {
 		return nil
 	}
-	d.read(t.Name, ByVPC, string(vpc.ID))
-	for _, x := range t.By(d.v, ByVPC, string(vpc.ID)) {
-		if t.Given(&x) {
+	d.read(t.name, ByVPC, string(vpc.ID))
+	for _, x := range t.decoded(t.by(d.v, ByVPC, string(vpc.ID))) {
+		if t.given(x) {
 			return nil
 		}
 	}
-	id, err := newID(t.Is.Prefix)
+	id, err := newID(t.is.Prefix)
 	if err == nil {
-		t.Save(d, K(id), t.InEveryVPC(vpc, id))
+		t.save(d, id, t.inEveryVPC(vpc, id))
 	}
 	return err
 }
@@ -438,16 +438,16 @@ func ClearVPC(d *Draft, vpc VPCID) string {
 	return ""
 }
 
-func (t *Table[K, V]) clear(d *Draft, vpc VPCID) string {
+func (t *rawTable) clear(d *Draft, vpc VPCID) string {
 	if !t.hasIndex(ByVPC) {
 		return ""
 	}
-	d.read(t.Name, ByVPC, string(vpc))
-	for key, x := range t.By(d.v, ByVPC, string(vpc)) {
-		if t.InEveryVPC == nil || !t.Given(&x) {
-			return t.idOf(key, &x)
+	d.read(t.name, ByVPC, string(vpc))
+	for key, x := range t.decoded(t.by(d.v, ByVPC, string(vpc))) {
+		if t.inEveryVPC == nil || !t.given(x) {
+			return t.idOf(key, x)
 		}
-		t.Remove(d, key)
+		t.remove(d, key)
 	}
 	return ""
 }

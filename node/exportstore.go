@@ -25,8 +25,8 @@ const (
 // exportStore writes the files of exported images to buckets, as the root user of the account that exports. Each request names the account as
 // the bucket's owner, so a bucket that another account has made since is refused.
 type exportStore struct {
-	*s3.Service
-	region string
+	objects *s3.Service
+	region  string
 }
 
 func (e exportStore) root(account fsm.AccountID) *principal.Caller {
@@ -35,14 +35,14 @@ func (e exportStore) root(account fsm.AccountID) *principal.Caller {
 
 func (e exportStore) Check(ctx context.Context, c *principal.Caller, o vmimport.ObjectName) error {
 	in := &awss3.GetBucketLocationInput{Bucket: &o.Bucket, ExpectedBucketOwner: &c.Account}
-	if _, err := e.GetBucketLocation(ctx, c, in); err != nil {
+	if _, err := e.objects.GetBucketLocation(ctx, c, in); err != nil {
 		return err
 	}
-	return e.MayEncrypt(ctx, c, fsm.BucketName(o.Bucket), o.Key)
+	return e.objects.MayEncrypt(ctx, c, fsm.BucketName(o.Bucket), o.Key)
 }
 
 func (e exportStore) Has(ctx context.Context, o vmimport.ObjectName) (bool, error) {
-	_, err := e.HeadObject(ctx, e.root(o.Account), &awss3.HeadObjectInput{Bucket: &o.Bucket, Key: &o.Key, ExpectedBucketOwner: aws.String(string(o.Account))})
+	_, err := e.objects.HeadObject(ctx, e.root(o.Account), &awss3.HeadObjectInput{Bucket: &o.Bucket, Key: &o.Key, ExpectedBucketOwner: aws.String(string(o.Account))})
 	if isAbsent(err) {
 		return false, nil
 	}
@@ -57,7 +57,7 @@ func isAbsent(err error) bool {
 
 func (e exportStore) Write(ctx context.Context, o vmimport.ObjectName, file io.ReaderAt, size int64, told func(done int64) error) error {
 	caller, owner := e.root(o.Account), aws.String(string(o.Account))
-	begun, err := e.CreateMultipartUpload(ctx, caller, &awss3.CreateMultipartUploadInput{Bucket: &o.Bucket, Key: &o.Key, ExpectedBucketOwner: owner})
+	begun, err := e.objects.CreateMultipartUpload(ctx, caller, &awss3.CreateMultipartUploadInput{Bucket: &o.Bucket, Key: &o.Key, ExpectedBucketOwner: owner})
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (e exportStore) Write(ctx context.Context, o vmimport.ObjectName, file io.R
 			return err
 		}
 		number, length := aws.Int32(int32(off/step)+1), min(step, size-off) //nolint:gosec // at most exportParts
-		put, err := e.UploadPart(ctx, caller, &awss3.UploadPartInput{
+		put, err := e.objects.UploadPart(ctx, caller, &awss3.UploadPartInput{
 			Bucket: &o.Bucket, Key: &o.Key, ExpectedBucketOwner: owner, UploadId: begun.UploadId, PartNumber: number,
 			Body: io.NewSectionReader(file, off, length), ContentLength: &length,
 		})
@@ -80,7 +80,7 @@ func (e exportStore) Write(ctx context.Context, o vmimport.ObjectName, file io.R
 	if err := told(size); err != nil {
 		return err
 	}
-	_, err = e.CompleteMultipartUpload(ctx, caller, &awss3.CompleteMultipartUploadInput{
+	_, err = e.objects.CompleteMultipartUpload(ctx, caller, &awss3.CompleteMultipartUploadInput{
 		Bucket: &o.Bucket, Key: &o.Key, ExpectedBucketOwner: owner, UploadId: begun.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
 	})
 	return err
@@ -88,7 +88,7 @@ func (e exportStore) Write(ctx context.Context, o vmimport.ObjectName, file io.R
 
 func (e exportStore) Abandon(ctx context.Context, o vmimport.ObjectName) error {
 	caller, owner := e.root(o.Account), aws.String(string(o.Account))
-	left, err := e.ListMultipartUploads(ctx, caller, &awss3.ListMultipartUploadsInput{Bucket: &o.Bucket, Prefix: &o.Key, ExpectedBucketOwner: owner})
+	left, err := e.objects.ListMultipartUploads(ctx, caller, &awss3.ListMultipartUploadsInput{Bucket: &o.Bucket, Prefix: &o.Key, ExpectedBucketOwner: owner})
 	if isAbsent(err) {
 		return nil // the bucket is gone
 	}
@@ -96,7 +96,7 @@ func (e exportStore) Abandon(ctx context.Context, o vmimport.ObjectName) error {
 		return err
 	}
 	for _, u := range left.Uploads {
-		_, err := e.AbortMultipartUpload(ctx, caller, &awss3.AbortMultipartUploadInput{Bucket: &o.Bucket, Key: u.Key, UploadId: u.UploadId, ExpectedBucketOwner: owner})
+		_, err := e.objects.AbortMultipartUpload(ctx, caller, &awss3.AbortMultipartUploadInput{Bucket: &o.Bucket, Key: u.Key, UploadId: u.UploadId, ExpectedBucketOwner: owner})
 		if err != nil && !isAbsent(err) {
 			return err
 		}

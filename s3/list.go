@@ -223,7 +223,7 @@ func after(prefix string) string {
 }
 
 // inBucket iterates over a table whose keys begin with the bucket's name and a zero byte.
-func inBucket[K ~string, V any](t fsm.Table[K, V], bucket fsm.BucketName) rows[V] {
+func inBucket[K ~string, V any](t *fsm.Table[K, V], bucket fsm.BucketName) rows[V] {
 	inside := string(bucket) + "\x00"
 	return func(v *fsm.View, from string) iter.Seq2[string, V] {
 		return func(yield func(string, V) bool) {

@@ -159,7 +159,7 @@ var renamedQuery = index.NewQuery("s3.renamed", func(v *fsm.View, req renamedReq
 
 // liveRows returns the blobs of a page of a table. Each blob counts as a record, because a manifest has up to 10,000.
 func liveRows[K ~string, V any](
-	v *fsm.View, t fsm.Table[K, V], from string, of func(V) []fsm.BlobRef,
+	v *fsm.View, t *fsm.Table[K, V], from string, of func(V) []fsm.BlobRef,
 ) (blobs []fsm.BlobRef, next string, end bool) {
 	rows := 0
 	for k, row := range t.From(v, K(from)) {

@@ -30,24 +30,19 @@ type Filters[T any] struct {
 // have * for any characters and ? for one; a backslash takes the next character as it is.
 // Source: "List and filter your resources", Amazon EC2 User Guide.
 func (t Filters[T]) Compile(codes *protocol.Parameters, filters []Filter) (func(T) bool, error) {
-	type test struct {
-		values   func(T) []string
-		patterns []string
-	}
-	tests, count := make([]test, 0, len(filters)), 0
-	for _, f := range filters {
-		values, err := t.find(codes, f.Name)
-		if err != nil {
-			return nil, err
-		}
-		if count += len(f.Values); count > maxFilterValues {
-			return nil, codes.ManyFilters(maxFilterValues)
-		}
-		tests = append(tests, test{values, f.Values})
+	known := func(name string) bool { _, ok := t.Names[name]; return ok }
+	if err := checkFilters(codes, filters, t.Tags != nil, known); err != nil {
+		return nil, err
 	}
 	return func(x T) bool {
-		for _, f := range tests {
-			if !anyMatch(f.patterns, f.values(x)) {
+		for _, f := range filters {
+			var values []string
+			if of, ok := t.Names[*f.Name]; ok {
+				values = of(x)
+			} else {
+				values = tagValues(*f.Name, t.Tags(x))
+			}
+			if !anyMatch(f.Values, values) {
 				return false
 			}
 		}
@@ -55,36 +50,35 @@ func (t Filters[T]) Compile(codes *protocol.Parameters, filters []Filter) (func(
 	}, nil
 }
 
-// find is what the filter of a name looks at.
-func (t Filters[T]) find(codes *protocol.Parameters, name *string) (func(T) []string, error) {
-	if name == nil || *name == "" {
-		return nil, codes.Missing("Filter.Name")
+// checkFilters refuses unknown names and too many values. It is not generic, so that it is compiled only once.
+func checkFilters(codes *protocol.Parameters, filters []Filter, tagged bool, known func(string) bool) error {
+	count := 0
+	for _, f := range filters {
+		if f.Name == nil || *f.Name == "" {
+			return codes.Missing("Filter.Name")
+		}
+		name := *f.Name
+		byTag := strings.HasPrefix(name, "tag:") || name == "tag-key" || name == "tag-value"
+		if !known(name) && !(tagged && byTag) {
+			return codes.Invalid("The filter '%s' is invalid", name)
+		}
+		if count += len(f.Values); count > maxFilterValues {
+			return codes.ManyFilters(maxFilterValues)
+		}
 	}
-	if values, ok := t.Names[*name]; ok {
-		return values, nil
-	}
-	key, isTag := strings.CutPrefix(*name, "tag:")
-	switch {
-	case t.Tags == nil:
-	case isTag:
-		return t.tagValues(func(tag fsm.Tag) (string, bool) { return tag.Value, tag.Key == key }), nil
-	case *name == "tag-key":
-		return t.tagValues(func(tag fsm.Tag) (string, bool) { return tag.Key, true }), nil
-	case *name == "tag-value":
-		return t.tagValues(func(tag fsm.Tag) (string, bool) { return tag.Value, true }), nil
-	}
-	return nil, codes.Invalid("The filter '%s' is invalid", *name)
+	return nil
 }
 
-func (t Filters[T]) tagValues(pick func(fsm.Tag) (string, bool)) func(T) []string {
-	return func(x T) (out []string) {
-		for _, tag := range t.Tags(x) {
-			if value, ok := pick(tag); ok {
-				out = append(out, value)
-			}
+// tagValues returns what the filter tag:KEY, tag-key or tag-value looks at.
+func tagValues(name string, tags []fsm.Tag) (out []string) {
+	for _, tag := range tags {
+		if name == "tag-key" {
+			out = append(out, tag.Key)
+		} else if name == "tag-value" || tag.Key == strings.TrimPrefix(name, "tag:") {
+			out = append(out, tag.Value)
 		}
-		return out
 	}
+	return out
 }
 
 // All are the names that can be asked for, in order; those of tags stand for any key.

@@ -32,7 +32,7 @@ func (s *Service) change(ctx context.Context, dry *bool, choose func(*fsm.Draft)
 }
 
 // owned reads a resource of the caller for a decision.
-func owned[K ~string, V any](d *fsm.Draft, c *principal.Caller, t fsm.Table[K, V], id K) (V, error) {
+func owned[K ~string, V any](d *fsm.Draft, c *principal.Caller, t *fsm.Table[K, V], id K) (V, error) {
 	x, ok := t.Read(d, id)
 	if !ok || t.Owner(&x) != base.Account(c) {
 		return x, base.NotFound(string(id))
@@ -42,7 +42,7 @@ func owned[K ~string, V any](d *fsm.Draft, c *principal.Caller, t fsm.Table[K, V
 
 // requested is like owned for a required ID parameter, which it validates first.
 func requested[K ~string, V any](
-	d *fsm.Draft, c *principal.Caller, t fsm.Table[K, V], parameter string, value *string,
+	d *fsm.Draft, c *principal.Caller, t *fsm.Table[K, V], parameter string, value *string,
 ) (x V, err error) {
 	id, err := base.RequiredID(t.Is.Prefix, parameter, value)
 	if err != nil {

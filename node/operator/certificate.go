@@ -79,7 +79,7 @@ func (o *Operator) ImportCertificate(ctx context.Context, in admin.CertificateIm
 		parameters["names"], parameters["fingerprint"] = cert.Leaf.DNSNames, pki.Fingerprint(cert.Leaf.Raw)
 		fsm.EndpointCertificates.Read(d, fsm.Singleton)
 		fsm.EndpointCertificates.Save(d, fsm.Singleton, record)
-		removeSingleton(d, &fsm.ACMEAccounts)
+		removeSingleton(d, fsm.ACMEAccounts)
 		return nil
 	})
 }
@@ -87,8 +87,8 @@ func (o *Operator) ImportCertificate(ctx context.Context, in admin.CertificateIm
 // RemoveCertificate returns to certificates from the cluster's CA, and disables ACME.
 func (o *Operator) RemoveCertificate(ctx context.Context) (admin.Certificates, error) {
 	return o.changeCertificate(ctx, "RemoveCertificate", nil, func(d *fsm.Draft) error {
-		removeSingleton(d, &fsm.EndpointCertificates)
-		removeSingleton(d, &fsm.ACMEAccounts)
+		removeSingleton(d, fsm.EndpointCertificates)
+		removeSingleton(d, fsm.ACMEAccounts)
 		return nil
 	})
 }
@@ -114,7 +114,7 @@ func (o *Operator) EnableACME(ctx context.Context, in admin.ACMERequest) (admin.
 // DisableACME stops renewal and keeps the current certificate.
 func (o *Operator) DisableACME(ctx context.Context) (admin.Certificates, error) {
 	return o.changeCertificate(ctx, "DisableACME", nil, func(d *fsm.Draft) error {
-		removeSingleton(d, &fsm.ACMEAccounts)
+		removeSingleton(d, fsm.ACMEAccounts)
 		return nil
 	})
 }

@@ -80,7 +80,7 @@ func (o *Operator) ConfigureSSO(ctx context.Context, in admin.SSO) (none admin.S
 // DisableSSO removes the provider and its mappings.
 func (o *Operator) DisableSSO(ctx context.Context) (admin.SSO, error) {
 	return o.changeSSO(ctx, "DisableSSO", nil, func(d *fsm.Draft) error {
-		removeSingleton(d, &fsm.SSOProviders)
+		removeSingleton(d, fsm.SSOProviders)
 		return nil
 	})
 }

@@ -42,22 +42,22 @@ var (
 		"contain two consecutive hyphens"
 
 	instances = kind[fsm.DBInstance, *fsm.DBInstance]{
-		&fsm.DBInstances, fsm.DBInstanceARN, "DBInstance", "DBInstanceNotFound", "DBInstanceAlreadyExists",
+		fsm.DBInstances, fsm.DBInstanceARN, "DBInstance", "DBInstanceNotFound", "DBInstanceAlreadyExists",
 		naming{identifier, 63, identifiers},
 	}
 	snapshots = kind[fsm.DBSnapshot, *fsm.DBSnapshot]{
-		&fsm.DBSnapshots, fsm.DBSnapshotARN, "DBSnapshot", "DBSnapshotNotFound", "DBSnapshotAlreadyExists",
+		fsm.DBSnapshots, fsm.DBSnapshotARN, "DBSnapshot", "DBSnapshotNotFound", "DBSnapshotAlreadyExists",
 		naming{identifier, 255, identifiers},
 	}
 	backups = kind[fsm.DBBackup, *fsm.DBBackup]{
-		table: &fsm.DBBackups, arnType: fsm.DBBackupARN, title: "Automated backup", missingCode: "DBInstanceAutomatedBackupNotFound",
+		table: fsm.DBBackups, arnType: fsm.DBBackupARN, title: "Automated backup", missingCode: "DBInstanceAutomatedBackupNotFound",
 	}
 	subnetGroups = kind[fsm.DBSubnetGroup, *fsm.DBSubnetGroup]{
-		&fsm.DBSubnetGroups, fsm.DBSubnetGroupARN, "DBSubnetGroup", "DBSubnetGroupNotFoundFault", "DBSubnetGroupAlreadyExists",
+		fsm.DBSubnetGroups, fsm.DBSubnetGroupARN, "DBSubnetGroup", "DBSubnetGroupNotFoundFault", "DBSubnetGroupAlreadyExists",
 		naming{regexp.MustCompile(`^[a-z0-9 ._-]+$`), 255, "must contain only letters, digits, spaces, periods, underscores and hyphens"},
 	}
 	parameterGroups = kind[fsm.DBParameterGroup, *fsm.DBParameterGroup]{
-		&fsm.DBParameterGroups, fsm.DBParameterGroupARN, "DBParameterGroup", "DBParameterGroupNotFound", "DBParameterGroupAlreadyExists",
+		fsm.DBParameterGroups, fsm.DBParameterGroupARN, "DBParameterGroup", "DBParameterGroupNotFound", "DBParameterGroupAlreadyExists",
 		naming{identifier, 255, identifiers},
 	}
 )

@@ -27,8 +27,8 @@ func headOf[T any, P interface {
 }
 
 var dbTags = map[string]func(*fsm.View, string) ([]fsm.Tag, bool){
-	fsm.DBInstanceARN: headOf(&fsm.DBInstances), fsm.DBSnapshotARN: headOf(&fsm.DBSnapshots), fsm.DBBackupARN: headOf(&fsm.DBBackups),
-	fsm.DBSubnetGroupARN: headOf(&fsm.DBSubnetGroups), fsm.DBParameterGroupARN: headOf(&fsm.DBParameterGroups),
+	fsm.DBInstanceARN: headOf(fsm.DBInstances), fsm.DBSnapshotARN: headOf(fsm.DBSnapshots), fsm.DBBackupARN: headOf(fsm.DBBackups),
+	fsm.DBSubnetGroupARN: headOf(fsm.DBSubnetGroups), fsm.DBParameterGroupARN: headOf(fsm.DBParameterGroups),
 }
 
 // dbResource returns the resource of RDS that a request names as the handlers do, or all of its type for "".
