@@ -13,7 +13,7 @@ import (
 )
 
 // Level is the number of this version's vocabulary: the commands, tables and fields that it can read. Versions with the same
-// number understand each other. Level 1 is that of 0.1.0, and level 2 that of 0.2.0.
+// number understand each other. Levels 1, 2 and 3 are those of 0.1.0, 0.2.0 and 0.3.0.
 //
 // A node stops at a log entry that it cannot read. So a cluster has a level too (Cluster.Level), which rises when its members
 // have been upgraded, and until then nobody writes what an older member lacks.
@@ -22,7 +22,7 @@ const Level = 3
 // ErrNewer is the refusal of a command that some members are too old for.
 var ErrNewer = errors.New("some nodes have an older version that cannot do this yet: upgrade them first (hive upgrade plan)")
 
-// vocabularies has a file for each earlier level, with a line for each command: its kind, and in parentheses the numbers of its
+// vocabularies has a file for each released level, with a line for each command: its kind, and in parentheses the numbers of its
 // fields, with those of the fields' own fields. The line "origin" is for what stands in front of a command, and "table NAME" for
 // the records that a Decision writes. "index TABLE NAME" is an index that a Decision can read.
 //

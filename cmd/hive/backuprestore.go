@@ -104,7 +104,7 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 	bar := out.progress(0)
 	made, err := bootstrap.Restore(c.Context, bootstrap.RestoreOptions{
 		Dir: o.place.dir, Name: o.place.name, Zone: o.place.zone, Bind: o.place.bind, Advertise: o.place.advertise,
-		Caps: c.StringSlice("cap"), Limits: o.place.limits, Backup: b, To: to, Clock: time.Now,
+		Caps: c.StringSlice("cap"), Limits: o.place.limits, Backup: b, To: to, Clock: systemClock(o.place.dir),
 		Progress: func(step string) { bar.show(0, "%s", step) },
 	})
 	bar.close()

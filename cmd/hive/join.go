@@ -66,7 +66,7 @@ func (o *joinOptions) prepare(c *cli.Context) (joined bootstrap.Joined, err erro
 		Dir: o.place.dir, Name: o.place.name, Region: o.place.region, Zone: o.place.zone,
 		Host: o.host, Token: o.token, Interface: o.iface,
 		Limits: o.place.limits, Bind: o.place.bind, Advertise: o.place.advertise, Caps: c.StringSlice("cap"),
-		Disks: disks, Progress: func(step string) { bar.show(0, "%s", step) },
+		Disks: disks, Clock: systemClock(o.place.dir), Progress: func(step string) { bar.show(0, "%s", step) },
 	})
 	bar.close()
 	if c.Context.Err() != nil {

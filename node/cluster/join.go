@@ -265,7 +265,7 @@ func Ask(ctx context.Context, addr string, token JoinToken, req JoinRequest) (Jo
 	if err != nil {
 		return JoinAnswer{}, Bundle{}, err
 	}
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: pinnedTLS(token)}}
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: pinnedTLS(token, time.Unix(req.TS, 0))}}
 	defer client.CloseIdleConnections()
 	post, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+addr+JoinPath, bytes.NewReader(body))
 	if err != nil {
@@ -327,7 +327,7 @@ func refusedBy(text string) error {
 	return fmt.Errorf("%w: %s", ErrRefused, text)
 }
 
-func pinnedTLS(token JoinToken) *tls.Config {
+func pinnedTLS(token JoinToken, now time.Time) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		NextProtos:         []string{"http/1.1"},
@@ -339,7 +339,7 @@ func pinnedTLS(token JoinToken) *tls.Config {
 					roots.AddCert(c)
 				}
 			}
-			if _, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots}); err != nil {
+			if _, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now}); err != nil {
 				return errPin
 			}
 			return nil

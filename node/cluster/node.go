@@ -5,7 +5,7 @@ import (
 )
 
 // Version is the version of this binary.
-const Version = "0.3.0"
+const Version = "0.4.0"
 
 // Ports of a node, on its bind address.
 const (

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"hive/fsm"
 )
@@ -55,7 +56,7 @@ func AskRoster(ctx context.Context, addr string, token JoinToken) (r Roster, err
 	if err != nil {
 		return r, err
 	}
-	status, body, err := exchange(req, pinnedTLS(token))
+	status, body, err := exchange(req, pinnedTLS(token, time.Now()))
 	switch {
 	case err != nil:
 		return r, fmt.Errorf("join through %s: %w", addr, err)
@@ -77,7 +78,7 @@ func CheckCertificate(ctx context.Context, addr string, token JoinToken, cert tl
 	if err != nil {
 		return err
 	}
-	config := pinnedTLS(token)
+	config := pinnedTLS(token, time.Now())
 	config.Certificates = []tls.Certificate{cert}
 	status, _, err := exchange(req, config)
 	if err == nil && status != http.StatusOK {
