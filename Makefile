@@ -4,20 +4,23 @@ export PATH := $(CURDIR)/.tools/go/bin:$(CURDIR)/.tools/aws/bin:$(CURDIR)/.tools
 
 # Every target compiles with the same settings, so that the binary, the lint and the tests share the build cache.
 export CGO_ENABLED := 0
-export GOFLAGS += -buildvcs=false -trimpath
-# With 12 GiB of memory or more, the compiler and the linters collect their garbage less often, which saves a quarter of their time.
-ROOMY := $(shell awk '/^MemTotal:/ && $$2 >= 12e6 { print "GOGC=400 GOMEMLIMIT=5GiB" }' /proc/meminfo 2>/dev/null)
+# The binary has no debug data anyway. The SDK's clients are most of the code, and compile twice as fast without inlining.
+export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false \
+	'-gcflags=github.com/aws/aws-sdk-go-v2/service/...=-dwarf=false -l'
 
-.PHONY: help build console manual demo dev compile test quick upgrade fuzz lint generate matrix example clients bench guest guest-debian ordeal nightly install uninstall release clean
+.PHONY: help build console manual demo dev compile test test-all test-slice test-cpu quick upgrade fuzz lint generate matrix example clients bench guest guest-debian ordeal nightly install uninstall release clean
 
 help:
 	@echo "make demo         install dependencies, build bin/hive, start a three-node cluster and use it"
-	@echo "make test         install dependencies and run the unit tests; as root also the system tests. RACE=units|all"
+	@echo "make test         install dependencies, run the unit tests and one pass over the whole product"
+	@echo "make test-all     run every test, which takes hours; GROUP=..., RUN=..., RESUME=1, LIST=1, RACE=1"
+	@echo "make test-slice   run ten minutes of the long tests, chosen by HEAD or by COMMIT=..."
+	@echo "make test-cpu     measure the CPU time of each test in PACKAGES=..."
 	@echo "make quick        test what differs from the branch main, or from BASE=..."
 	@echo "make build        build bin/hive, with the web console if Node.js is installed"
 	@echo "make dev          run a development cluster, and rebuild and restart it on each change"
 	@echo "make console      build the web console"
-	@echo "make compile      compile the tests without running them"
+	@echo "make compile      compile the tests of make test, or of GROUP=..., without running them"
 	@echo "make lint         check formatting, vet, staticcheck, import rules, generated code and known vulnerabilities"
 	@echo "make generate     regenerate code and pages"
 	@echo "make matrix       call every operation through boto3, the JavaScript SDK and the Go SDK"
@@ -40,8 +43,9 @@ FLAGS := -ldflags='-s -w'
 PROGRAM ?= bin/hive
 
 build:
-	@$(ROOMY) node/console/build.sh --if-possible
-	$(ROOMY) go build $(FLAGS) -o $(PROGRAM) ./cmd/hive
+	@node/console/build.sh --if-possible
+	@test/scripts/compile.sh Hive ./cmd/hive
+	@test/scripts/progress.sh 'Linking $(PROGRAM)' go build $(FLAGS) -o $(PROGRAM) ./cmd/hive
 
 console:
 	@node/console/build.sh
@@ -59,55 +63,48 @@ dev:
 	@test/scripts/toolchain.sh
 	@test/scripts/dev.sh
 
+# RUNNER runs groups of tests, and installs what they need.
+RUNNER = test/scripts/install.sh $(if $(RACE),race,go) && test/scripts/compile.sh 'the test runner' ./test/run && \
+	go run ./test/run -run='$(value RUN)' $(if $(RACE),-race) $(if $(RESUME),-resume) $(if $(LIST),-list)
+
+# The console comes first, because the packages that embed it would otherwise be compiled twice.
 test:
 	@test/scripts/install.sh test
-	@node/console/build.sh
-	@go run ./test/run -race=$(RACE)
+	@$(RUNNER) test
 
-# What the tests need is compiled here, so a mistake shows before the first test runs.
 compile:
 	@test/scripts/install.sh test
-	@node/console/build.sh
-	@$(ROOMY) go run ./test/run -compile -race=$(RACE)
+	@$(RUNNER) -compile $(or $(GROUP),test)
 
-quick: BASE ?= main
+test-all:
+	@$(RUNNER) $(or $(GROUP),all)
+
+test-slice:
+	@$(RUNNER) -slice=$(or $(COMMIT),$(shell git rev-parse HEAD)) $(if $(WITHIN),-within=$(WITHIN)) long
+
+test-cpu:
+	@$(RUNNER) -cpu $(or $(PACKAGES),./...)
+
 quick:
-	@test/scripts/toolchain.sh
-	@go run ./test/run -quick -base=$(BASE)
+	@$(RUNNER) -quick=$(or $(BASE),main)
 
-upgrade:
-	@test/scripts/install.sh test
-	@go run ./test/run -tag=upgrade
+matrix upgrade example clients fuzz:
+	@$(RUNNER) $@
 
-fuzz:
-	@test/scripts/install.sh test
-	@go run ./test/run -fuzzruns=200000
+ordeal:
+	@$(RUNNER) $(if $(SEEDS),-run='/^($(subst $() ,|,$(strip $(SEEDS))))$$') ordeal
+
+nightly:
+	@$(RUNNER) long
 
 lint:
 	@test/scripts/install.sh lint
-	@$(ROOMY) test/scripts/lint.sh $(ONLY)
+	@test/scripts/lint.sh $(ONLY)
 
 generate:
 	go run ./fsm/gen
 	go run ./awsd/gen
 	go run ./test/apidoc
-
-matrix:
-	@test/scripts/install.sh matrix
-	@test/scripts/matrix.sh
-	@$(MAKE) --no-print-directory build PROGRAM=bin/hive
-	go test -count=1 -tags=matrix -timeout=15m -run='$(value RUN)' ./test/matrix
-
-example:
-	@test/scripts/install.sh test
-	@test/scripts/install.sh example
-	@go run ./test/run -tag=clients -run='^TestTheWebExample$$'
-
-clients:
-	@test/scripts/install.sh test
-	@test/scripts/install.sh example
-	@test/scripts/install.sh clients
-	@go run ./test/run -tag=clients -run='$(value RUN)'
 
 bench:
 	@test/scripts/install.sh bench
@@ -124,22 +121,6 @@ guest:
 guest-debian:
 	@test/scripts/install.sh guest-debian
 	@go run ./test/guest/mkguest debian
-
-ordeal: SEEDS ?= $(shell seq 45)
-ordeal: FROM ?= $(shell test/scripts/release.sh last)
-ordeal:
-	@test/scripts/install.sh test
-	go build $(FLAGS) -tags=faults -o bin/hive-faults ./cmd/hive
-	go build $(FLAGS) -o bin/ordeal ./test/ordeal
-	@failed=; for seed in $(SEEDS); do bin/ordeal -combine -bin bin/hive-faults -from '$(FROM)' -seed $$seed || failed+=" $$seed"; done; \
-		[ -z "$$failed" ] || { echo "failed seeds:$$failed"; exit 1; }
-
-nightly:
-	@test/scripts/install.sh test
-	@test/scripts/install.sh guest-debian
-	@test/scripts/install.sh kubernetes
-	@go run ./test/run -tag=nightly -run='$(value RUN)'
-	@$(if $(value RUN),:,go run ./test/run -race=units -only='race detector')
 
 PREFIX ?= /usr/local
 DESTDIR ?=

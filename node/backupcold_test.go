@@ -20,6 +20,8 @@ import (
 )
 
 // TestColdObjectsComeBackFromABackup restores eight nodes, which is the least for cold places, and reads with two of them stopped.
+//
+//hive:test cluster 1m
 func TestColdObjectsComeBackFromABackup(t *testing.T) {
 	old, ctx := testcluster.Start(t, 8), t.Context()
 	keys := must(credentialsOf(t, old).Retrieve(ctx))

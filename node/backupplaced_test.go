@@ -37,6 +37,7 @@ func (c *placedCluster) viewIndex(fn func(*fsm.View)) {
 	}
 }
 
+//hive:test cluster 1m
 func TestBackupsCoverGroupsOnOtherNodesAndNewOnes(t *testing.T) {
 	c := startPlaced(t)
 	first := c.settle(nil)[0]
@@ -102,6 +103,7 @@ func TestBackupsCoverGroupsOnOtherNodesAndNewOnes(t *testing.T) {
 	put(t, client, placedBucket, "a", "m", "z")
 }
 
+//hive:test cluster 1m
 func TestAStorageKeyRotationReachesAllGroupsDuringASplit(t *testing.T) {
 	c := startPlaced(t)
 	c.settle(nil)

@@ -52,6 +52,7 @@ func notOn(node fsm.NodeID) func(admin.IndexGroup) bool {
 	return func(g admin.IndexGroup) bool { return !slices.Contains(g.Nodes, node) }
 }
 
+//hive:test cluster 2m
 func TestIndexGroupsSplitByThemselvesAndFollowTheNodes(t *testing.T) {
 	c := startPlaced(t)
 	keys := numbered("key", 60)
@@ -96,6 +97,7 @@ func TestIndexGroupsSplitByThemselvesAndFollowTheNodes(t *testing.T) {
 	readAll(t, s3client(t, c.Cluster, c.via), placedBucket, keys...)
 }
 
+//hive:test cluster 1m
 func TestAnIndexGroupWithoutAQuorumAffectsOnlyItsKeys(t *testing.T) {
 	c := startPlaced(t)
 	c.settle(nil)

@@ -113,6 +113,7 @@ func (c *placedCluster) keepWriting() (stop func() []string) {
 	return func() []string { cancel(); <-done; return keys }
 }
 
+//hive:test cluster 1m
 func TestIndexGroupsSplitAndMoveOnSevenNodes(t *testing.T) {
 	t.Parallel()
 	c := startPlaced(t)

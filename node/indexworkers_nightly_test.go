@@ -13,6 +13,7 @@ import (
 	"hive/node/admin"
 )
 
+//hive:test cluster 1m
 func TestBackgroundWorkReachesRemoteIndexGroups(t *testing.T) {
 	c := startPlaced(t)
 	away := nodeID(c.other(c.settle(nil)[0].Nodes...))

@@ -72,6 +72,7 @@ func (c *placedCluster) awaitRebuilt() {
 	})
 }
 
+//hive:test cluster 1m
 func TestAnIndexGroupIsRecoveredWhileControlHasItsQuorum(t *testing.T) {
 	c, groups := startInThirds(t)
 	plan := c.lose(groups[1].Nodes[:2]...)
@@ -87,6 +88,7 @@ func TestAnIndexGroupIsRecoveredWhileControlHasItsQuorum(t *testing.T) {
 	c.awaitRebuilt()
 }
 
+//hive:test cluster 1m
 func TestAPlacedClusterIsRecoveredWithoutTheQuorumOfControl(t *testing.T) {
 	c, groups := startInThirds(t)
 	var peers []admin.PeerGroup
@@ -141,6 +143,7 @@ func (c *placedCluster) chunks() map[string]fsm.BlobRef {
 	return all
 }
 
+//hive:test cluster 1m
 func TestAGroupWithoutAReplicaIsDiscardedOnlyByNameAndSnapshotsKeepTheirChunks(t *testing.T) {
 	c, groups := startInThirds(t)
 	c.writeSnapshot()

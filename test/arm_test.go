@@ -21,6 +21,8 @@ fi
 
 // TestTheRPMForARMServesObjects installs the .rpm for arm64 into a directory and uses its program. The emulation has no
 // netfilter, so the node has no networks.
+//
+//hive:test packages 12m
 func TestTheRPMForARMServesObjects(t *testing.T) {
 	t.Parallel()
 	dir := shortDir(t)

@@ -38,6 +38,8 @@ type failoverLab struct {
 const failoverLimit = 5 * time.Second
 
 // TestALoadBalancerSurvivesItsNode lets time pass on purpose: it measures outages, and leases end by time.
+//
+//hive:test network 4m
 func TestALoadBalancerSurvivesItsNode(t *testing.T) {
 	l := &failoverLab{leaseLab: newLeaseLab(t, 3, 3)}
 	remove := l.createBalancer(t)

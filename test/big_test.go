@@ -3,10 +3,13 @@
 package test
 
 import (
+	"bytes"
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/md5"
+	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"net/http"
 	"os"
@@ -17,35 +20,14 @@ import (
 	"hive/test/rig"
 )
 
-// endless is a body of size bytes that is generated while it is read. The same seed gives the same bytes.
-type endless struct {
-	state uint64
-	left  int64
-	sum   hash.Hash
-}
-
-func newEndless(size int64) *endless {
-	return &endless{state: 88172645463325252, left: size, sum: md5.New()}
-}
-
-func (e *endless) Read(p []byte) (int, error) {
-	if e.left == 0 {
-		return 0, io.EOF
-	}
-	p = p[:min(int64(len(p)), e.left)]
-	for i := 0; i < len(p); i += 8 {
-		e.state ^= e.state << 13
-		e.state ^= e.state >> 7
-		e.state ^= e.state << 17
-		v := e.state
-		for j := i; j < min(i+8, len(p)); j++ {
-			p[j] = byte(v)
-			v >>= 8
-		}
-	}
-	e.left -= int64(len(p))
-	e.sum.Write(p)
-	return len(p), nil
+// endless returns a body of size bytes that is generated while it is read. It is the same in every call.
+func endless(t *testing.T, size int64) io.Reader {
+	block, err := aes.NewCipher(make([]byte, aes.BlockSize))
+	must(t, err)
+	zeros, err := os.Open("/dev/zero")
+	must(t, err)
+	t.Cleanup(func() { must(t, zeros.Close()) })
+	return io.LimitReader(cipher.StreamReader{S: cipher.NewCTR(block, make([]byte, aes.BlockSize)), R: zeros}, size)
 }
 
 // bigSize returns the size of the object in TestABigObjectTakesBoundedMemory: HIVE_TEST_BIG bytes, or 5 GiB.
@@ -71,22 +53,19 @@ func TestABigObjectTakesBoundedMemory(t *testing.T) {
 		must(t, err)
 		idle[n] = rss
 	}
-	body := newEndless(size)
+	sum := md5.New()
+	body := io.TeeReader(endless(t, size), sum)
 	resp, err := upload(t, c.Nodes[0], k, "big", "object", body, size)
 	must(t, err)
 	must(t, resp.Body.Close())
-	want := fmt.Sprintf(`"%x"`, body.sum.Sum(nil))
+	want := fmt.Sprintf(`"%x"`, sum.Sum(nil))
 	if resp.StatusCode != 200 || resp.Header.Get("ETag") != want {
 		t.Fatalf("PUT of %d bytes: %s, ETag %s, want %s", size, resp.Status, resp.Header.Get("ETag"), want)
 	}
-	if got := download(t, c.Nodes[1], k, "big", "object"); got != want {
-		t.Errorf("GET: MD5 %s, want %s", got, want)
-	}
+	downloadEquals(t, c.Nodes[1], k, "big/object", endless(t, size))
 	must(t, c.Nodes[2].Kill()) // half of the stripes must now be reconstructed
 	must(t, c.Ready(soon(t)))
-	if got := download(t, c.Nodes[1], k, "big", "object"); got != want {
-		t.Errorf("GET without node3: MD5 %s, want %s", got, want)
-	}
+	downloadEquals(t, c.Nodes[1], k, "big/object", endless(t, size))
 	for _, n := range c.Nodes[:2] {
 		peak, err := n.Memory("VmHWM")
 		must(t, err)
@@ -100,12 +79,12 @@ func TestABigObjectTakesBoundedMemory(t *testing.T) {
 	must(t, c.StartAll(soon(t)))
 }
 
-// download reads an object without storing it and returns its MD5.
-func download(t *testing.T, n *rig.Node, k key, bucket, name string) string {
+// downloadEquals compares an object with want, without storing it.
+func downloadEquals(t *testing.T, n *rig.Node, k key, path string, want io.Reader) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, "GET", n.Endpoint()+"/"+bucket+"/"+name, nil)
+	req, err := http.NewRequestWithContext(ctx, "GET", n.Endpoint()+"/"+path, nil)
 	must(t, err)
 	signHTTP(t, req, k)
 	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
@@ -114,8 +93,15 @@ func download(t *testing.T, n *rig.Node, k key, bucket, name string) string {
 	if resp.StatusCode != 200 {
 		t.Fatalf("GET: %s", resp.Status)
 	}
-	sum := md5.New()
-	_, err = io.Copy(sum, resp.Body)
-	must(t, err)
-	return fmt.Sprintf(`"%x"`, sum.Sum(nil))
+	got, wanted := make([]byte, 256<<10), make([]byte, 256<<10)
+	for at := int64(0); ; at += int64(len(got)) {
+		n, err := io.ReadFull(resp.Body, got)
+		m, end := io.ReadFull(want, wanted)
+		if !errors.Is(err, end) || !bytes.Equal(got[:n], wanted[:m]) {
+			t.Fatalf("GET: the body differs after %d bytes: %v", at, err)
+		}
+		if end != nil {
+			return
+		}
+	}
 }

@@ -30,6 +30,8 @@ def ship(order, padding):
 `
 
 // TestCeleryProcessesEveryTaskThroughALostNodeAndALostWorker has a worker with the default pool and transport.
+//
+//hive:test clients 3m celery
 func TestCeleryProcessesEveryTaskThroughALostNodeAndALostWorker(t *testing.T) {
 	const tasks = 300
 	c, dir := form(t, 3), shortDir(t)

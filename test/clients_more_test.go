@@ -10,6 +10,8 @@ import (
 )
 
 // TestS3ByMoreClients runs clients whose packages bring too much for every run of the tests. See `make clients`.
+//
+//hive:test clients 1m s3-clients
 func TestS3ByMoreClients(t *testing.T) {
 	c := form(t, 1)
 	t.Run("S3fs", func(t *testing.T) { s3ByS3fs(t, c) })

@@ -3,9 +3,11 @@
 package test
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,10 +22,10 @@ import (
 // uses.
 const consolePool = "198.19.77.0/28"
 
-// outageFlow kills a node, so it runs last.
+// outageFlow kills a node. TestTheWholeProduct runs it.
 const outageFlow = "outage"
 
-// consoleFlows returns the names of the files node/console/web/test/NAME.test.ts, in the order in which they run.
+// consoleFlows returns the names of the files node/console/web/test/NAME.test.ts, except for outageFlow.
 func consoleFlows(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("../node/console/web/test/*.test.ts")
@@ -34,7 +36,7 @@ func consoleFlows(t *testing.T) []string {
 			flows = append(flows, name)
 		}
 	}
-	return append(flows, outageFlow)
+	return flows
 }
 
 // TestTheWebConsoleInABrowser uses the web console of a real cluster with Chromium. Each flow is a subtest that can run
@@ -47,54 +49,63 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 	must(t, err)
 	must(t, l.Nodes[0].OfferBlankEngine(soon(t)))
 	c := l.Cluster
-	browser, err := command(t, nil, "../node/console/browser.sh")
-	must(t, err)
-	_, err = command(t, nil, "../node/console/tests.sh")
-	must(t, err)
-	shots := os.Getenv("HIVE_SHOTS")
-	if shots == "" {
-		shots, err = filepath.Abs("../bin/console")
-		must(t, err)
-	}
+	browse := newBrowser(t, c)
 	backups := filepath.Join(l.dir, "backups")
 	must(t, os.Mkdir(backups, 0o700))
-	victim := c.Nodes[2]
 	ran := map[string]bool{}
 	for _, flow := range consoleFlows(t) {
 		t.Run(flow, func(t *testing.T) {
 			ran[flow] = true
-			cmd := exec.CommandContext(t.Context(), "node", "out/"+flow+".test.js")
-			cmd.Dir = "../node/console/web"
-			cmd.Env = append(os.Environ(), "HIVE_CONSOLE=https://"+c.Nodes[0].IP+":9443/", "HIVE_ENDPOINT="+c.Nodes[0].Endpoint(), "AWS_DEFAULT_REGION="+rig.Region,
-				"HIVE_ACCESS_KEY="+c.AccessKey, "HIVE_SECRET_KEY="+c.Secret,
-				"HIVE_CHROMIUM="+strings.TrimSpace(browser), "HIVE_SHOTS="+shots, "HIVE_IMAGE=tiny",
-				"HIVE_VICTIM="+strconv.Itoa(victim.PID()), "HIVE_VICTIM_NAME="+filepath.Base(victim.Dir))
-			if flow == "cluster" {
-				cmd.Env = append(cmd.Env, "HIVE_SPARE_NODE="+addSpare(t, c), "HIVE_BACKUPS="+backups)
-			}
-			if flow == "images" {
+			var env []string
+			switch flow {
+			case "cluster":
+				env = []string{"HIVE_SPARE_NODE=" + addSpare(t, c), "HIVE_BACKUPS=" + backups}
+			case "images":
 				disk, mirror := useEmptyImageMirror(t, c.Nodes[0])
-				cmd.Env = append(cmd.Env, "HIVE_DISK="+disk, "HIVE_MIRROR="+mirror)
+				env = []string{"HIVE_DISK=" + disk, "HIVE_MIRROR=" + mirror}
 			}
-			out, err := unawareOfNetworks(cmd)
-			if err != nil {
-				t.Fatalf("%v\n%s", err, out)
-			}
-			t.Logf("%s", out)
+			browse(t, flow, env...)
 		})
-	}
-	if ran[outageFlow] {
-		if err := victim.Exited(soon(t)); err == nil || !strings.Contains(err.Error(), "killed") {
-			t.Fatalf("the node that was killed has ended with %v", err)
-		}
-		must(t, victim.Start())
-		must(t, c.Ready(soon(t)))
 	}
 	out, err := l.via(1).DescribeInstances(soon(t), &ec2.DescribeInstancesInput{})
 	must(t, err)
 	if ran["instances"] || len(out.Reservations) > 0 {
 		l.terminateAll(t)
 	}
+}
+
+// newBrowser returns a function that runs a flow against a cluster, with additional environment variables.
+func newBrowser(t *testing.T, c *rig.Cluster) func(t *testing.T, flow string, env ...string) {
+	browser, err := command(t, nil, "../node/console/browser.sh")
+	must(t, err)
+	_, err = command(t, nil, "../node/console/tests.sh")
+	must(t, err)
+	shots, err := filepath.Abs(cmp.Or(os.Getenv("HIVE_SHOTS"), "../bin/console"))
+	must(t, err)
+	return func(t *testing.T, flow string, env ...string) {
+		victim := c.Nodes[2]
+		cmd := exec.CommandContext(t.Context(), "node", "out/"+flow+".test.js")
+		cmd.Dir = "../node/console/web"
+		cmd.Env = slices.Concat(os.Environ(), env, []string{
+			"HIVE_CONSOLE=https://" + c.Nodes[0].IP + ":9443/", "HIVE_ENDPOINT=" + c.Nodes[0].Endpoint(),
+			"AWS_DEFAULT_REGION=" + rig.Region, "HIVE_ACCESS_KEY=" + c.AccessKey, "HIVE_SECRET_KEY=" + c.Secret,
+			"HIVE_CHROMIUM=" + strings.TrimSpace(browser), "HIVE_SHOTS=" + shots, "HIVE_IMAGE=tiny",
+			"HIVE_VICTIM=" + strconv.Itoa(victim.PID()), "HIVE_VICTIM_NAME=" + victim.Name,
+		})
+		out, err := unawareOfNetworks(cmd)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		t.Logf("%s", out)
+	}
+}
+
+func consoleShowsOutage(t *testing.T, c *rig.Cluster) {
+	newBrowser(t, c)(t, outageFlow)
+	if err := c.Nodes[2].Exited(soon(t)); err == nil || !strings.Contains(err.Error(), "killed") {
+		t.Fatalf("the node that was killed has ended with %v", err)
+	}
+	must(t, c.StartAll(soon(t)))
 }
 
 // addSpare joins a node for the browser to remove, and returns its name.

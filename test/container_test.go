@@ -10,6 +10,8 @@ import (
 
 // TestContainersFormACluster runs the container image with Podman. Three containers with only environment variables and
 // volumes form a cluster, and new containers on the same volumes still have its data.
+//
+//hive:test packages 2m podman
 func TestContainersFormACluster(t *testing.T) {
 	t.Parallel()
 	k := key{"AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"}

@@ -13,7 +13,7 @@ trap 'echo; echo "The demo failed at the step above. To investigate: $hive dev s
 
 step=0
 say() { step=$((step + 1)); printf '\n%d. %s\n' "$step" "$*"; }
-run() { printf '   $ %s\n' "$*"; "$@" 2>&1 | sed 's/^/     /'; }
+run() { printf '   $ %s\n' "$*"; test/scripts/progress.sh 'still running' "$@" 2>&1 | sed -u 's/^/     /'; }
 same() { cmp "$1" "$2" && echo "     identical ($(wc -c <"$1") bytes)"; }
 
 # pending prints the number of shards that await handoff, as node1 reports it.
@@ -143,7 +143,7 @@ world() {
 guests() {
   local image ami key zone vpc volume snapshot find device pid boot of_image
   say "Importing a small Linux disk image, built from the distribution's packages, as an AMI."
-  image=${HIVE_GUEST_IMAGE:-$(go run -buildvcs=false ./test/guest/mkguest tiny)}
+  image=${HIVE_GUEST_IMAGE:-$(test/scripts/progress.sh '     building the image' go run -buildvcs=false ./test/guest/mkguest tiny)}
   run "$hive" image import "$image" --name "$user" --boot-mode uefi --hive-dir "$dir/node1"
   ami=$(ec2 'Images[0].ImageId' describe-images --filters "Name=name,Values=$user")
 
@@ -211,11 +211,15 @@ guests() {
 
 # await SECONDS WHAT COMMAND... repeats COMMAND until it succeeds.
 await() {
-  local limit=$1 what=$2 end=$((SECONDS + $1))
+  local limit=$1 what=$2 began=$SECONDS said=$SECONDS
   shift 2
   echo "     waiting until $what"
   until "$@" >/dev/null 2>&1; do
-    if ((SECONDS >= end)); then
+    if ((SECONDS - said >= 8)); then
+      said=$SECONDS
+      echo "     still waiting ($((said - began)) s)"
+    fi
+    if ((SECONDS - began >= limit)); then
       echo "     timed out after $limit seconds" >&2
       return 1
     fi

@@ -91,6 +91,8 @@ func readJSON(t *testing.T, file string, v any) {
 }
 
 // TestTheBinaryIsStatic checks that the binary has no dependencies on the host.
+//
+//hive:test product
 func TestTheBinaryIsStatic(t *testing.T) {
 	if raceDetector {
 		return // the shipped program has no race detector

@@ -39,7 +39,6 @@ func TestThreeNodesWithFaults(t *testing.T) {
 		{"TheNodeThatTakesAnUploadDies", killReceiver},
 		{"AStoppedFollowerFailsNoRequest", stopFollower},
 		{"AStoppedLeaderIsReplaced", stopLeader},
-		{"WritesAndReadsGoOnWithoutOneNode", withoutOne},
 		{"NoChangeIsWithoutItsAuditEvent", trailSurvives},
 		{"AWipedShardDirectoryIsFilledAgain", wiped},
 		{"FlippedBitsAreNeverServedAndMended", flipped},

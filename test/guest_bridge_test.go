@@ -13,6 +13,8 @@ import (
 )
 
 // TestAGuestInABridgedSubnet boots a guest on the nodes' own LAN, migrates it, and lets its node fail.
+//
+//hive:test network 2m
 func TestAGuestInABridgedSubnet(t *testing.T) {
 	t.Parallel()
 	w := newNetwork(t, 4) // the last namespace is the LAN's gateway

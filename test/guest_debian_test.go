@@ -17,6 +17,8 @@ import (
 
 // TestACloudInitGuest boots a complete Debian or Ubuntu, which takes minutes without KVM. cloud-init must recognise
 // EC2, create the user, grow the disk and run user-data without any error.
+//
+//hive:test guests 8m
 func TestACloudInitGuest(t *testing.T) {
 	l := newLab(t, 1)
 	n := l.Nodes[0]

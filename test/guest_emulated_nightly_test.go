@@ -17,6 +17,8 @@ import (
 )
 
 // TestAnARMGuestHasAWholeLife imports an image for arm64 as AWS does, and has its guest reboot, move to another node, stop and start.
+//
+//hive:test guests 8m
 func TestAnARMGuestHasAWholeLife(t *testing.T) {
 	l := newLab(t, 2, func(o *rig.Options) { o.Zones = 1 })
 	for _, n := range l.Nodes {

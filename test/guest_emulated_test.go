@@ -19,6 +19,8 @@ import (
 )
 
 // TestAGuestOfAnotherArchitecture has a node of x86_64 run a Linux for arm64.
+//
+//hive:test guests 4m
 func TestAGuestOfAnotherArchitecture(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 1)

@@ -23,7 +23,9 @@ const (
 
 // Guests of the last release run on a network with jumbo frames. After an upgrade they migrate with the hardware that
 // they have, and get queues and jumbo frames when they next start.
-func TestGuestsOfTheLastReleaseKeepTheirHardwareUntilTheyStop(t *testing.T) {
+//
+//hive:test guests 8m
+func TestGuestsOfTheSecondReleaseKeepTheirHardwareUntilTheyStop(t *testing.T) {
 	w := newNetwork(t, 3)
 	for i := range w.n {
 		w.ip("-n %s link set p%d mtu 9216", w.sw(), i)

@@ -23,6 +23,8 @@ while [ -e /tmp/hold ]; do sleep 1; done
 END`
 
 // TestSnapshotsFreezeFileSystems uses Debian's qemu-ga, in a guest that was imported with an e1000.
+//
+//hive:test guests 8m
 func TestSnapshotsFreezeFileSystems(t *testing.T) {
 	t.Parallel()
 	l := newOneZoneLab(t)

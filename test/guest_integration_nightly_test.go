@@ -23,6 +23,8 @@ import (
 )
 
 // TestGuestIntegration runs user data and an application that were written for EC2 in a stock systemd guest.
+//
+//hive:test guests 10m
 func TestGuestIntegration(t *testing.T) {
 	l := newLab(t, 2, func(o *rig.Options) { o.Zones = 1 })
 	n := l.Nodes[0]
@@ -78,6 +80,8 @@ func TestGuestIntegration(t *testing.T) {
 }
 
 // TestIntegrationReachesARMAndBIOSGuests checks what the other firmware passes on, in guests without systemd.
+//
+//hive:test guests 6m
 func TestIntegrationReachesARMAndBIOSGuests(t *testing.T) {
 	l := newLab(t, 1)
 	n := l.Nodes[0]

@@ -30,6 +30,8 @@ import (
 )
 
 // TestInstallingFromAnISO runs an installer through the web console's screen, and launches an image of the result.
+//
+//hive:test guests 10m
 func TestInstallingFromAnISO(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ boot, bus, nic, devices string }{

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,7 +19,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"hive/fsm"
-	"hive/test/guest"
 	"hive/test/rig"
 )
 
@@ -35,6 +33,8 @@ type leaseLab struct {
 }
 
 // TestGuestsOutliveTheControlPlane lets time pass on purpose: leases end by time.
+//
+//hive:test guests 8m
 func TestGuestsOutliveTheControlPlane(t *testing.T) {
 	l := newLeaseLab(t, 5, 1)
 	for _, part := range []struct {
@@ -55,6 +55,8 @@ func TestGuestsOutliveTheControlPlane(t *testing.T) {
 }
 
 // TestAGuestOfTwoVotersIsNeverFenced cuts off a node without which the other has no majority to restart its guest.
+//
+//hive:test guests 2m
 func TestAGuestOfTwoVotersIsNeverFenced(t *testing.T) {
 	l := newLeaseLab(t, 2, 1)
 	l.net.isolate(index(l.Cluster, l.host))
@@ -77,18 +79,7 @@ func newLeaseLab(t *testing.T, nodes, zones int) *leaseLab {
 		_, err := hive(t, "cluster", "settings", "instances.cpu-baseline=x86-64-v2", "--hive-dir", l.Nodes[0].Dir)
 		return err
 	})
-	image := l.importImage(t, l.Nodes[0], guest.Tiny(t), "tiny", "legacy-bios")
-	pair, err := l.via(1).CreateKeyPair(soon(t), &ec2.CreateKeyPairInput{KeyName: aws.String("lab"), KeyType: "ed25519"})
-	must(t, err)
-	l.keyFile = filepath.Join(l.dir, "key")
-	must(t, os.WriteFile(l.keyFile, []byte(*pair.KeyMaterial+"\n"), 0o600))
-	out, err := l.via(1).RunInstances(soon(t), &ec2.RunInstancesInput{
-		ImageId: &image, InstanceType: "t2.nano", KeyName: pair.KeyName, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
-	})
-	must(t, err)
-	l.id, l.vpc = *out.Instances[0].InstanceId, *out.Instances[0].VpcId
-	l.running(t, l.id)
-	l.booted(t, l.id)
+	l.id = l.bootOne(t, nil)
 	l.host, l.pids = l.nodes(t)[l.id], guestProcesses(t, l.dir, l.id)
 	l.packets = l.stream(t, "true")
 	l.disk = l.stream(t, "dd if=/dev/vda of=/root/copy bs=4096 count=1 iflag=direct conv=fsync")

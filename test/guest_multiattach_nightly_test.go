@@ -66,6 +66,8 @@ func (s *sharer) moveTo(t *testing.T, to *rig.Node) {
 }
 
 // TestGuestsShareAVolumeThroughFaults has two guests on two nodes write to one volume while daemons restart, guests move and nodes are lost.
+//
+//hive:test guests 5m
 func TestGuestsShareAVolumeThroughFaults(t *testing.T) {
 	l := newLab(t, 3)
 	defer func() {

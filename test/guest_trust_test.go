@@ -25,6 +25,8 @@ import (
 
 // TestAGuestKeepsItsTPMAndItsSecureBoot has a guest with signed loaders keep a secret in its TPM, while it moves, loses its daemon and then its
 // node. A guest with an unsigned loader does not boot, though its image has only been made of such an instance.
+//
+//hive:test guests 6m
 func TestAGuestKeepsItsTPMAndItsSecureBoot(t *testing.T) {
 	l := newLab(t, 3, func(o *rig.Options) { o.Zones = 1 })
 	l.keyFile = filepath.Join(l.dir, "key")

@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,7 +16,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -29,45 +29,13 @@ import (
 	"hive/test/rig"
 )
 
-// binary builds the program once for all tests, as `make build` does. With -race, the program also has the race
-// detector.
-var binary = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "hv")
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "hive")
-	cmd := exec.Command("make", "-C", "..", "build", "PROGRAM="+path)
-	if raceDetector {
-		cmd = exec.Command("go", "build", "-buildvcs=false", "-trimpath", "-ldflags=-s -w", "-race", "-o", path, "hive/cmd/hive")
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=1")
-	}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build: %w\n%s", err, out)
-	}
-	return path, nil
-})
-
 func TestMain(m *testing.M) {
-	if os.Geteuid() != 0 {
-		fmt.Fprintln(os.Stderr, "the whole-system tests need root, for guests, mounts and network namespaces")
+	flag.Parse()
+	if os.Geteuid() != 0 && flag.Lookup("test.run").Value.String() == "" {
+		fmt.Fprintln(os.Stderr, "most whole-system tests need root, for guests, mounts and network namespaces")
 		os.Exit(1)
 	}
-	code := m.Run()
-	if path, err := binary(); err == nil {
-		if err := os.RemoveAll(filepath.Dir(path)); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			code = 1
-		}
-	}
-	os.Exit(code)
-}
-
-func program(t *testing.T) string {
-	t.Helper()
-	path, err := binary()
-	must(t, err)
-	return path
+	m.Run()
 }
 
 func must(t *testing.T, err error) {

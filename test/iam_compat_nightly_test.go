@@ -101,6 +101,8 @@ var byTheCLI = map[string]bool{"aws_iam_role_policy_attachment": true, "aws_iam_
 
 // TestScenariosOfIAMGoOnWithoutOneNode runs the scenarios of IAM and STS with boto3, the Go SDK and the aws CLI, and
 // sends the calls to all three nodes in turn. Halfway, it kills the leader. All must succeed with the other two nodes.
+//
+//hive:test cluster 5m
 func TestScenariosOfIAMGoOnWithoutOneNode(t *testing.T) {
 	t.Parallel()
 	c := form(t, 3)

@@ -27,13 +27,15 @@ var convertedKeys = flag.Int("converted-keys", 10_000_000, "keys in the index of
 
 func convertedKey(i int) string { return fmt.Sprintf("%08d", i) } // as in testdata/recordkeys.go
 
-// TestTheIndexOfTheLastReleaseConvertsUnderLoad upgrades six nodes that each have the whole index. With default
+// TestTheIndexOfTheSecondReleaseConvertsUnderLoad upgrades six nodes that each have the whole index. With default
 // settings it must divide itself while clients use it, resume after all nodes are killed, and list every key afterward.
-func TestTheIndexOfTheLastReleaseConvertsUnderLoad(t *testing.T) {
+//
+//hive:test cluster 45m
+func TestTheIndexOfTheSecondReleaseConvertsUnderLoad(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	installed := filepath.Join(shortDir(t), "hive")
-	install(t, release(t, "last"), installed)
+	install(t, release(t, "0.2.0"), installed)
 	c := form(t, 6, func(o *rig.Options) { o.Bin = installed })
 	c.ScanTime = 10 * time.Minute
 	objects := newLoad(t, c, "many")
@@ -80,7 +82,7 @@ func recordKeys(ctx context.Context, t *testing.T, c *rig.Cluster, bucket string
 	must(t, c.Stop(ctx))
 	dir := func(n *rig.Node) string { return filepath.Join(n.Dir, "raft", "index-0") }
 	first := dir(c.Nodes[0])
-	recorder := release(t, "last", "test/testdata/recordkeys.go")
+	recorder := release(t, "0.2.0", "test/testdata/recordkeys.go")
 	record := exec.CommandContext(ctx, recorder, first, bucket, fmt.Sprint(*convertedKeys))
 	record.Stderr = t.Output()
 	must(t, record.Run())

@@ -22,6 +22,8 @@ import (
 
 // TestHistoriesAreLinearizableWhileGroupsSplitAndMove scatters registers among the keys that are moving. In each round,
 // the leader of the source or of the new group is killed or cut off in the middle of a split, and again during a move.
+//
+//hive:test cluster 3m
 func TestHistoriesAreLinearizableWhileGroupsSplitAndMove(t *testing.T) {
 	const nodes, rounds, keysPerRound = 6, 4, 60_000
 	w := newNetwork(t, nodes)

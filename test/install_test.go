@@ -16,6 +16,8 @@ import (
 // TestAnInstalledProgramDoesItsJobElsewhere installs Hive from a clone, from a release's archive and from the archive of its
 // source, which has no need to build the console's pages. All ways give the same program, which needs neither the clone nor
 // the archives any more.
+//
+//hive:test packages 5m
 func TestAnInstalledProgramDoesItsJobElsewhere(t *testing.T) {
 	t.Parallel()
 	dir := shortDir(t)

@@ -31,6 +31,8 @@ poweroff -f
 // TestDevicesGoToGuestsOfAnEmulatedHost runs the agent for instances on a distribution's kernel with an emulated IOMMU, because the host of the tests
 // may have none, and has no device to spare. The kernel also has vhost-net.
 // The guest's root has this host's QEMU.
+//
+//hive:test guests 15m
 func TestDevicesGoToGuestsOfAnEmulatedHost(t *testing.T) {
 	dir := shortDir(t)
 	must(t, os.WriteFile(dir+"/init", []byte(hostInit), 0o755))

@@ -20,6 +20,8 @@ import (
 
 // TestKubernetes runs AWS's controllers against Hive. Only the worker is a guest, because an emulated control plane is
 // too slow. `test/scripts/install.sh kubernetes` installs the programs.
+//
+//hive:test guests 60m kubernetes
 func TestKubernetes(t *testing.T) {
 	w := newNetwork(t, 3)
 	w.ip("-n %s route del default", w.ns(2)) // the controllers reach only the cluster

@@ -14,6 +14,8 @@ import (
 
 // TestAnAlarmReachesAMailbox sends through Mailpit, which requires TLS and a password as a provider's server does. The
 // subscriber only opens the links in the messages.
+//
+//hive:test clients 1m mailpit
 func TestAnAlarmReachesAMailbox(t *testing.T) {
 	for scheme, tls := range map[string]string{"smtp": "--smtp-require-starttls", "smtps": "--smtp-require-tls"} {
 		t.Run(scheme, func(t *testing.T) {

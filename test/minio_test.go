@@ -18,6 +18,8 @@ import (
 var minioRoot = key{"minioadmin", "minioadmin"}
 
 // TestMigrationFromMinIO follows docs/migrate.md.
+//
+//hive:test clients 2m minio
 func TestMigrationFromMinIO(t *testing.T) {
 	c, dir := form(t, 1), shortDir(t)
 	address := c.Nodes[0].IP + ":19000"

@@ -9,6 +9,8 @@ import (
 )
 
 // TestTheWholeDataPlaneWithOpenVSwitch leaves out only the tests that have no guests or choose a driver themselves.
+//
+//hive:test network 10m
 func TestTheWholeDataPlaneWithOpenVSwitch(t *testing.T) {
 	t.Parallel()
 	leftOut := regexp.MustCompile("OpenVSwitch|TheSwitch|ThisHost|AProcess|Difference|WrongTag")

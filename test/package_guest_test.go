@@ -20,6 +20,8 @@ import (
 
 // TestMachinesWithThePackageFormAClusterAndReboot installs the package on three machines that boot a whole system: instances of a
 // cluster around them. One of them restarts, and its node is back without anybody's help.
+//
+//hive:test packages 20m
 func TestMachinesWithThePackageFormAClusterAndReboot(t *testing.T) {
 	l := newLab(t, 1)
 	n := l.Nodes[0]

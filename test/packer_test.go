@@ -18,6 +18,8 @@ import (
 
 // TestPackerMakesAnImage has the real Packer launch an instance, change a file in it, and make an image of it. An instance of that image has
 // the file, and of Packer's own resources nothing is left.
+//
+//hive:test clients 3m packer
 func TestPackerMakesAnImage(t *testing.T) {
 	w := newNetwork(t, 3)
 	l := newLab(t, 3, w.options)

@@ -67,6 +67,8 @@ func (s *rdsSite) await(script, want string) {
 
 // TestRDSRunsPostgreSQL follows one database through its life, on three nodes in three zones.
 // At the end, the cluster is restored on three other hosts.
+//
+//hive:test databases 20m
 func TestRDSRunsPostgreSQL(t *testing.T) {
 	s := &rdsSite{endpointSite: newEndpointSite(t, 6)}
 	s.lab = newLab(t, 3, s.options, func(o *rig.Options) {

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -25,8 +26,9 @@ import (
 	"hive/test/rig"
 )
 
-// The directories in testdata/released are what 0.1.0 (173bd45) and 0.2.0 (8814bf77) left behind when all nodes were
-// killed at once. The scripts there made their content. They are never written again: each later version has to open them.
+// The directories in testdata/released are what 0.1.0 (173bd45), 0.2.0 (8814bf77) and 0.3.0 (9205250f) left behind when
+// all nodes were killed at once. The scripts there made their content. They are never written again: each later version
+// has to open them.
 
 // released is the content of made.json: what the release has drawn.
 type released struct {
@@ -37,6 +39,10 @@ type released struct {
 	Versions   []string
 	Ciphertext []byte
 	Zone       string
+
+	// Since 0.3.0.
+	Values map[string]any
+	Time   time.Time
 }
 
 const releasedKey, releasedSecret = "AKIARELEASED000000001", "released-secret-key-0123456789abcdefghij"
@@ -51,6 +57,7 @@ func unpackReleased(t *testing.T, name string) (dir string, made released) {
 	return dir, made
 }
 
+//hive:test product
 func TestDirectoriesOfEachReleaseOpenWhole(t *testing.T) {
 	t.Parallel()
 	for name, at := range map[string]struct{ net, nodes int }{"one": {177, 1}, "three": {177, 3}, "three-0.2.0": {178, 3}} {
@@ -63,7 +70,7 @@ func TestDirectoriesOfEachReleaseOpenWhole(t *testing.T) {
 				ips = append(ips, fmt.Sprintf("127.%d.%d.%d", at.net, nodes, i+1))
 			}
 			c := rig.Made(rig.Options{Bin: program(t), Dir: dir, Nodes: nodes, IPs: ips}, releasedKey, releasedSecret)
-			t.Cleanup(func() { must(t, c.Kill()) })
+			t.Cleanup(func() { must(t, errors.Join(c.Kill(), c.RemoveTables(context.Background()))) })
 			must(t, c.StartAll(soon(t)))
 			has(t, c.Nodes[0].Endpoint(), made)
 			if name != "three-0.2.0" {

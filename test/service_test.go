@@ -23,6 +23,8 @@ import (
 // TestThePackageRunsANodeUnderSystemd installs the package on three machines with systemd, forms a cluster of them by
 // `hive setup`, and restarts one machine. The machines are containers, which share this host's kernel and network, so they
 // run no instances.
+//
+//hive:test packages 8m
 func TestThePackageRunsANodeUnderSystemd(t *testing.T) {
 	ips, err := rig.Loopback(3)
 	must(t, err)

@@ -14,6 +14,8 @@ const shopRequest = "curl -fsS -m 8 --cacert ca.pem https://" + webExampleHost
 
 // TestTheShopExampleKeepsEveryOrder applies docs/examples/shop, loses the database's node under load, and then restores
 // the database to an earlier time.
+//
+//hive:test databases 20m opentofu
 func TestTheShopExampleKeepsEveryOrder(t *testing.T) {
 	w := newWebExample(t, "shop")
 	buildDatabaseImage(t, w.lab.Nodes[0])

@@ -122,6 +122,7 @@ func (w workstation) wantIdentity(arn string) {
 	clients.Wait()
 }
 
+//hive:test clients 6m dex
 func TestSingleSignOnWithDexAndLDAP(t *testing.T) {
 	c, w := form(t, 1), newWorkstation(t)
 	n := c.Nodes[0]

@@ -13,21 +13,29 @@ import (
 const terraformDir = "../.tools/terraform"
 
 // TestTerraformAutoScaling has the real Terraform create, change and destroy groups.
+//
+//hive:test clients 3m terraform
 func TestTerraformAutoScaling(t *testing.T) {
 	terraformedInstances(t, "scaling.tf", "cooldown=60", "cooldown=90")
 }
 
 // TestTerraformLoadBalancers has it do the same with network load balancers.
+//
+//hive:test clients 3m terraform
 func TestTerraformLoadBalancers(t *testing.T) {
 	terraformedInstances(t, "balancing.tf", "port=80", "port=81")
 }
 
 // TestTerraformCompute has it do the same with instances, volumes, snapshots and images.
+//
+//hive:test clients 3m terraform
 func TestTerraformCompute(t *testing.T) {
 	terraformedInstances(t, "compute.tf", "round=1", "round=2")
 }
 
 // TestTerraformImages looks images up by their publishers' identities, and configures their roots as /dev/xvda.
+//
+//hive:test clients 3m terraform
 func TestTerraformImages(t *testing.T) {
 	l := newLab(t, 3)
 	n := l.Nodes[0]
@@ -51,6 +59,8 @@ func terraformedInstances(t *testing.T, name string, variables ...string) {
 }
 
 // TestTerraformLifecyclePolicies has it do the same with lifecycle policies.
+//
+//hive:test clients 2m terraform
 func TestTerraformLifecyclePolicies(t *testing.T) {
 	c := form(t, 3)
 	_, k := tenant(t, c.Nodes[0], "terraform")
@@ -58,6 +68,8 @@ func TestTerraformLifecyclePolicies(t *testing.T) {
 }
 
 // TestTerraformRetentionRules has it do the same with rules of the recycle bin.
+//
+//hive:test clients 2m terraform
 func TestTerraformRetentionRules(t *testing.T) {
 	c := form(t, 3)
 	_, k := tenant(t, c.Nodes[0], "terraform")
@@ -65,6 +77,8 @@ func TestTerraformRetentionRules(t *testing.T) {
 }
 
 // TestTerraformBucketWithDevEnv uses only what `hive dev env` prints, on hosts with and without *.localhost.
+//
+//hive:test clients 2m terraform
 func TestTerraformBucketWithDevEnv(t *testing.T) {
 	installed, err := filepath.Abs(terraformDir)
 	must(t, err)

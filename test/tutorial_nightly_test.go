@@ -8,10 +8,12 @@ import (
 	"hive/test/guest"
 )
 
+//hive:test guests 15m
 func TestTheTutorialWithCloudInit(t *testing.T) {
 	newTutorial(t, guest.Debian(t)).follow(sh(t, ".", `. /etc/os-release; printf %s "$ID"`))
 }
 
+//hive:test guests 6m
 func TestTheSmokeTestFindsAWrongMTUAndCleansUpAfterAKilledRun(t *testing.T) {
 	u := newTutorial(t, guest.Tiny(t))
 	u.setUp()

@@ -15,6 +15,7 @@ import (
 	"hive/test/rig"
 )
 
+//hive:test cluster 3m
 func TestWritesContinueWithAFullNodeAndANewNodeTakesItsShare(t *testing.T) {
 	t.Parallel()
 	small, large := shortDir(t), shortDir(t)

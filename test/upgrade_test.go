@@ -20,11 +20,17 @@ import (
 	"hive/test/rig"
 )
 
-// TestARollingUpgradeFromTheLastRelease upgrades three nodes of the released binary while clients write objects and a
-// guest writes to an encrypted volume. The first two nodes are restarted by hand, so that each mix of versions serves.
-func TestARollingUpgradeFromTheLastRelease(t *testing.T) {
+//hive:test upgrade
+func TestARollingUpgradeFromTheLastRelease(t *testing.T) { rollFrom(t, "last") }
+
+//hive:test cluster 7m
+func TestARollingUpgradeFromTheSecondRelease(t *testing.T) { rollFrom(t, "0.2.0") }
+
+// rollFrom upgrades three nodes of a released binary while clients write objects and a guest writes to an encrypted
+// volume. The first two nodes are restarted by hand, so that each mix of versions serves.
+func rollFrom(t *testing.T, version string) {
 	installed := filepath.Join(shortDir(t), "hive")
-	install(t, release(t, "last"), installed)
+	install(t, release(t, version), installed)
 	l := newLab(t, 3, func(o *rig.Options) { o.Bin = installed })
 	imagesAndKeys(t, l)
 	launched, err := l.via(1).RunInstances(soon(t), &ec2.RunInstancesInput{

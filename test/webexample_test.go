@@ -93,6 +93,7 @@ func (w *webExample) awaitRelease(release int) {
 		fmt.Sprintf(`^(release %d on ip-10-40-\S+\n){2}$`, release))
 }
 
+//hive:test example
 func TestTheWebExample(t *testing.T) {
 	w := applyWebExample(t)
 	w.run("tofu plan -no-color -detailed-exitcode")

@@ -146,6 +146,7 @@ func (w *webExample) awaitTelemetry() {
 		find logs -name '*.gz' -exec zgrep -ho ':80/flood HTTP' {} + | sort -u`, ":80/flood HTTP")
 }
 
+//hive:test network 10m opentofu
 func TestTheWebExampleServesThroughARefreshAndALostNode(t *testing.T) {
 	w := applyWebExample(t)
 	w.flood()

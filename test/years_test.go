@@ -27,6 +27,8 @@ import (
 
 // TestTenNodesThroughTheirYears lets a cluster of the first release be upgraded, grow to ten nodes, be upgraded again, shrink, lose a
 // node and lose power, while clients write objects and the blocks of a volume. Whatever was acknowledged is read at the end.
+//
+//hive:test cluster 15m
 func TestTenNodesThroughTheirYears(t *testing.T) {
 	installed := filepath.Join(shortDir(t), "hive")
 	install(t, release(t, "0.1.0"), installed)

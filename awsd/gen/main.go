@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // defaultXML is the name in XML that a Go field has unless the table says otherwise.
@@ -62,7 +63,23 @@ func verify(root string) error {
 	return fmt.Errorf("out of date, run `make generate`:\n  %s", strings.Join(slices.Sorted(maps.Keys(files)), "\n  "))
 }
 
-func join(root string, s service) (*table, error) {
+// readTables joins each service's model with its SDK. That takes seconds and does not depend on the module's handlers.
+var readTables = sync.OnceValues(func() (tables []*table, err error) {
+	services, err := readServices()
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range services {
+		t, err := join(s)
+		if err != nil {
+			return nil, err
+		}
+		tables = append(tables, t)
+	}
+	return tables, nil
+})
+
+func join(s service) (*table, error) {
 	m, err := readModel(s.name)
 	if err != nil {
 		return nil, err
@@ -71,24 +88,19 @@ func join(root string, s service) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := newTable(s, m, k)
-	if err == nil {
-		t.answered, err = answered(root, s)
-	}
-	return t, err
+	return newTable(s, m, k)
 }
 
 // stale returns the generated files that differ from those below root. It logs where models and SDK differ.
 func stale(root string, log io.Writer) (map[string][]byte, error) {
-	services, err := readServices()
+	tables, err := readTables()
 	if err != nil {
 		return nil, err
 	}
-	var tables []*table
 	files := map[string][]byte{}
-	for _, s := range services {
-		t, err := join(root, s)
-		if err != nil {
+	for _, t := range tables {
+		s := t.service
+		if t.answered, err = answered(root, s); err != nil {
 			return nil, err
 		}
 		base := filepath.Join("awsd", "api", s.name+"api", s.name+"api_gen")
@@ -99,7 +111,6 @@ func stale(root string, log io.Writer) (map[string][]byte, error) {
 			return nil, err
 		}
 		t.report(log)
-		tables = append(tables, t)
 	}
 	if err := addLists(files, tables); err != nil {
 		return nil, err

@@ -17,6 +17,7 @@ import (
 	"hive/net/nettest"
 )
 
+//hive:test network 30s
 func TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved(t *testing.T) {
 	t.Parallel()
 	b := newBalanced(t)
@@ -54,6 +55,7 @@ func TestTargetsSeeTheLoadBalancerUnlessTheClientsAddressIsPreserved(t *testing.
 	b.shut("the subnet lets only answers to the clients out", b.door, everybody...)
 }
 
+//hive:test network 30s
 func TestAClientOfAStickyGroupKeepsItsTarget(t *testing.T) {
 	t.Parallel()
 	b := newBalanced(t)
@@ -84,6 +86,7 @@ func TestAClientOfAStickyGroupKeepsItsTarget(t *testing.T) {
 	}
 }
 
+//hive:test network 30s
 func TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo(t *testing.T) {
 	t.Parallel()
 	const second = "172.31.16.50"
@@ -117,6 +120,8 @@ func TestTheNameOfALoadBalancerLeadsToTheClientsZoneIfItsPolicySaysSo(t *testing
 }
 
 // A client that only listens learns of the end, and so does its target.
+//
+//hive:test network 1m
 func TestBothEndsLearnThatAConnectionHasEnded(t *testing.T) {
 	t.Parallel()
 	b := newBalanced(t)

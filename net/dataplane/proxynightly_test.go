@@ -15,6 +15,8 @@ import (
 )
 
 // The former node has no daemon and a long lease, and misses the first announcement.
+//
+//hive:test network 30s
 func TestAHostYieldsTheAddressesThatAnotherHasTakenOver(t *testing.T) {
 	t.Parallel()
 	b, world := newDualStack(t)
@@ -73,6 +75,7 @@ func addTLSListener(b *fsm.LoadBalancer, _ *fsm.Interface) {
 	b.Listeners = append(b.Listeners, l)
 }
 
+//hive:test network 30s
 func TestAProxyKeepsItsConnectionsOverARestartAndMovesWithItsRecord(t *testing.T) {
 	t.Parallel()
 	b := newBalanced(t)
@@ -101,6 +104,8 @@ func TestAProxyKeepsItsConnectionsOverARestartAndMovesWithItsRecord(t *testing.T
 }
 
 // Peers with a lower and a higher ID cross on different nodes.
+//
+//hive:test network 30s
 func TestPeersResolveAndReachALoadBalancer(t *testing.T) {
 	t.Parallel()
 	b := newBalanced(t)
@@ -139,6 +144,7 @@ func TestPeersResolveAndReachALoadBalancer(t *testing.T) {
 	resolves(balancerPublic)
 }
 
+//hive:test network 30s
 func TestTracesFollowANetworkLoadBalancer(t *testing.T) {
 	t.Parallel()
 	b := newBalanced(t)

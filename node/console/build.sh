@@ -6,7 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 PATH="$PWD/.tools/node/bin:$PATH"
 
 built=node/console/dist/index.html.gz
-if [ -e "$built" ] && { [ ! -e node/console/web/package.json ] || [ -z "$(find node/console/web node/console/gen awsd/protocol -newer "$built" -type f \
+if [ -e "$built" ] && { [ ! -e node/console/web/package.json ] || [ -z "$(find node/console/web -newer "$built" -type f \
   -not -path '*/node_modules/*' -not -path 'node/console/web/out/*' -not -path 'node/console/web/test/*' -not -name 'api.gen.ts' -print -quit)" ]; }; then
   exit 0
 fi
@@ -16,7 +16,5 @@ if ! node/console/node.sh; then
   exit 0
 fi
 node/console/packages.sh
-# With the flags of the program, or most of its packages would be compiled twice.
-CGO_ENABLED=0 go run -buildvcs=false -trimpath ./node/console/gen
 cd node/console/web
 node build.mjs

@@ -20,7 +20,7 @@ case $(uname -m) in
     ;;
 esac
 echo "Getting Node.js 22 into .tools/node: $(command -v node >/dev/null && node --version || echo none) is too old."
-npm install --silent --no-save --prefix .tools/node "$package@22"
+test/scripts/progress.sh 'Installing Node.js' npm install --silent --no-save --prefix .tools/node "$package@22"
 mkdir -p .tools/node/bin
 ln -sf "../node_modules/$package/bin/node" .tools/node/bin/node
 recent

@@ -5,6 +5,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/web"
 PATH="$PWD/../../../.tools/node/bin:$PATH"
 stamp=node_modules/.installed
 if [ ! -e "$stamp" ] || [ package-lock.json -nt "$stamp" ]; then
-  npm ci --silent --no-audit --no-fund --ignore-scripts
+  ../../../test/scripts/progress.sh "Installing the console's packages" npm ci --silent --no-audit --no-fund --ignore-scripts
   touch "$stamp"
 fi

@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime/pprof"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ import (
 	"hive/node/backup/archive"
 	"hive/node/bootstrap"
 	"hive/node/cluster"
+	"hive/node/lease"
 	"hive/service"
 )
 
@@ -117,6 +119,11 @@ func prepare(t testing.TB, n int, services []func(service.Env) node.Service) *Cl
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
+		for _, n := range c.Nodes { // as root, nodes create networks that outlive them
+			if err := lease.ClearHost(context.Background(), n.Dir, slog.New(slog.DiscardHandler)); err != nil {
+				t.Errorf("%s: %v", n.Name, err)
+			}
+		}
 		if err := os.RemoveAll(base); err != nil {
 			t.Error(err)
 		}
@@ -203,7 +210,10 @@ func (n *Node) now() time.Time {
 	return time.Now()
 }
 
-// Stop ends the node as a signal would, and waits for it.
+// stopWithin is the time after which a stopping node counts as stalled. The daemon itself waits longer for its workers.
+const stopWithin = 20 * time.Second
+
+// Stop ends the node as a signal would, and waits for it. A stall fails the test.
 func (n *Node) Stop() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -211,7 +221,15 @@ func (n *Node) Stop() {
 		return
 	}
 	n.cancel()
-	if err := <-n.done; err != nil {
+	var err error
+	select {
+	case err = <-n.done:
+	case <-time.After(stopWithin):
+		var stacks strings.Builder
+		err = pprof.Lookup("goroutine").WriteTo(&stacks, 1)
+		err = errors.Join(fmt.Errorf("not stopped after %s:\n%s", stopWithin, &stacks), err, <-n.done)
+	}
+	if err != nil {
 		n.cluster.t.Errorf("%s: %v", n.Name, err)
 	}
 	n.cancel = nil
@@ -282,18 +300,16 @@ const Patience = 3 * time.Minute
 // Eventually repeats cond until it returns nil.
 func Eventually(t testing.TB, what string, cond func() error) {
 	t.Helper()
-	deadline := time.Now().Add(Patience)
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
+	began := time.Now()
 	for {
 		err := cond()
 		if err == nil {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(began) > Patience {
 			t.Fatalf("%s: %v", what, err)
 		}
-		<-tick.C
+		time.Sleep(min(50*time.Millisecond+time.Since(began)/20, time.Second)) // long waits need no fast polling
 	}
 }
 

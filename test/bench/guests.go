@@ -282,7 +282,7 @@ func (g *guestBench) attach(ctx context.Context, m instance, device string) (tim
 func (g *guestBench) volumeIs(ctx context.Context, id, state string) error {
 	ctx, cancel := context.WithTimeout(ctx, guestTime)
 	defer cancel()
-	return rig.Await(ctx, id+" to be "+state, func(context.Context) error {
+	return rig.AwaitPromptly(ctx, id+" to be "+state, func(context.Context) error {
 		var out struct {
 			State      string `xml:"volumeSet>item>status"`
 			Attachment string `xml:"volumeSet>item>attachmentSet>item>status"`

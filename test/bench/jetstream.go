@@ -61,7 +61,7 @@ func (b *bench) startJetStream(ctx context.Context, dir string) (*jetStream, err
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for i := range queueClients {
-		if err := rig.Await(ctx, "JetStream", func(ctx context.Context) error { return js.connect(ctx, i%3) }); err != nil {
+		if err := rig.AwaitPromptly(ctx, "JetStream", func(ctx context.Context) error { return js.connect(ctx, i%3) }); err != nil {
 			return js, err
 		}
 	}

@@ -107,7 +107,7 @@ func runsGuests(ctx context.Context, n *rig.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, guestTime)
 	defer cancel()
 	var guests *admin.Guests
-	err := rig.Await(ctx, "the agent of "+n.Name, func(ctx context.Context) error {
+	err := rig.AwaitPromptly(ctx, "the agent of "+n.Name, func(ctx context.Context) error {
 		s, err := n.Status(ctx)
 		if err != nil {
 			return err
@@ -242,7 +242,7 @@ func (l *lab) describe(ctx context.Context, id string) (instance, error) {
 func (l *lab) until(ctx context.Context, id, state string) error {
 	within, cancel := context.WithTimeout(ctx, guestTime)
 	defer cancel()
-	err := rig.Await(within, id+" to be "+state, func(ctx context.Context) error {
+	err := rig.AwaitPromptly(within, id+" to be "+state, func(ctx context.Context) error {
 		m, err := l.describe(ctx, id)
 		if err == nil && m.State != state {
 			err = fmt.Errorf("it is %s: %s", m.State, m.Reason)
@@ -279,7 +279,7 @@ func (l *lab) login(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, guestTime)
 	defer cancel()
 	n := l.Nodes[0]
-	return rig.Await(ctx, "a login at "+id, func(context.Context) error {
+	return rig.AwaitPromptly(ctx, "a login at "+id, func(context.Context) error {
 		if err := l.greets(ctx, n, id); err != nil {
 			return err
 		}
@@ -353,7 +353,7 @@ func (l *lab) terminate(ctx context.Context) error {
 	if l.vpc == "" {
 		return nil
 	}
-	return rig.Await(ctx, "the end of the network", func(context.Context) error {
+	return rig.AwaitPromptly(ctx, "the end of the network", func(context.Context) error {
 		names, err := l.networks()
 		if err == nil && len(names) > 0 {
 			err = fmt.Errorf("left: %v", names)

@@ -162,7 +162,7 @@ func (m *many) start(name string, end func() error) func(context.Context) (resul
 		if err := m.node.Start(); err != nil {
 			return result{}, err
 		}
-		err := rig.Await(ctx, "the first answer", func(context.Context) error {
+		err := rig.AwaitPromptly(ctx, "the first answer", func(context.Context) error {
 			if !m.node.Runs() {
 				return rig.ErrEnded
 			}
@@ -279,7 +279,7 @@ func (m *many) pass(name, prefix string) func(context.Context) (result, error) {
 		if out, err := exec.CommandContext(ctx, m.node.Bin, "cluster", "settings", length, "--hive-dir", m.node.Dir).CombinedOutput(); err != nil {
 			return result{}, fmt.Errorf("%s: %w: %s", length, err, out)
 		}
-		err = rig.Await(ctx, "the end of the pass", func(context.Context) error {
+		err = rig.AwaitPromptly(ctx, "the end of the pass", func(context.Context) error {
 			_, err := m.one.do(ask{method: "HEAD", path: "/" + manyBucket + "/" + lastKey, expect: http.StatusNotFound})
 			return err
 		})

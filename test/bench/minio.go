@@ -67,7 +67,7 @@ func (b *bench) startMinIO(ctx context.Context, dir string) (*subject, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for i := range s.stores {
-		err := rig.Await(ctx, "MinIO to answer", func(context.Context) error {
+		err := rig.AwaitPromptly(ctx, "MinIO to answer", func(context.Context) error {
 			c := s.client(i)
 			_, err := c.do(ask{method: "GET", path: "/"})
 			return errors.Join(err, c.close())

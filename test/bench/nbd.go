@@ -131,7 +131,7 @@ func startBlock(ctx context.Context, socket, name string, args ...string) (*bloc
 	p := &blockProcess{socket: socket, procs: c.procs(), stop: c.end}
 	within, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	err = rig.Await(within, name+" to listen", func(ctx context.Context) error {
+	err = rig.AwaitPromptly(within, name+" to listen", func(ctx context.Context) error {
 		var d net.Dialer
 		c, err := d.DialContext(ctx, "unix", socket)
 		if err != nil {

@@ -83,7 +83,7 @@ func (s *subject) failover(ctx context.Context, i int) (time.Duration, error) {
 	}
 	within, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if err := rig.Await(within, "a new leader", again); err != nil {
+	if err := rig.AwaitPromptly(within, "a new leader", again); err != nil {
 		return 0, errors.Join(err, c.close())
 	}
 	took := time.Since(begin)

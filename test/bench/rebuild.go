@@ -131,7 +131,7 @@ func (s *subject) loseNode(ctx context.Context) (int64, error) {
 func (s *subject) awaitRebuild(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute)
 	defer cancel()
-	return rig.Await(ctx, "the rebuild", func(ctx context.Context) error {
+	return rig.AwaitPromptly(ctx, "the rebuild", func(ctx context.Context) error {
 		status, err := s.Nodes[0].Status(ctx)
 		if p := status.Places; err == nil && (p == nil || p.Vacant+p.Filling > 0) {
 			return errors.Join(fmt.Errorf("shard slots: %+v", p), wait(ctx, 500*time.Millisecond))

@@ -195,7 +195,7 @@ func (s *scaleRun) split(ctx context.Context) error {
 	if err := s.setSplitKeys(ctx, strconv.Itoa(limit)); err != nil {
 		return err
 	}
-	err := rig.Await(ctx, "the splits", func(ctx context.Context) error {
+	err := rig.AwaitPromptly(ctx, "the splits", func(ctx context.Context) error {
 		var groups []admin.IndexGroup
 		err := errors.Join(wait(ctx, time.Second), s.Nodes[0].Admin().Do(ctx, "GET", "/v1/index", nil, &groups))
 		for _, g := range groups {

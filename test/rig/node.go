@@ -22,6 +22,7 @@ type Node struct {
 	Name, IP, Dir, LogFile string
 	Bin                    string
 	Zone                   string
+	caps                   string
 	vxlan                  int      // UDP port; 0 means the program's default
 	Wrap                   []string // the command that wraps the program
 	Env                    []string
@@ -42,6 +43,9 @@ const launchWithin = 90 * time.Second
 // place returns the arguments that init and join share.
 func (n *Node) place(command string) []string {
 	args := []string{command, "--region", n.Zone[:len(n.Zone)-1], "--az", n.Zone, "--node", n.Name, "--hive-dir", n.Dir, "--bind", n.IP}
+	if n.caps != "" {
+		args = append(args, "--cap", n.caps)
+	}
 	if n.vxlan > 0 {
 		args = append(args, "--vxlan-port", strconv.Itoa(n.vxlan))
 	}
@@ -143,7 +147,10 @@ func (n *Node) Kill() error {
 	return nil
 }
 
-// Stop sends SIGTERM to the process and returns how it ended. It kills the process if ctx ends first.
+// stopWithin is the time after which a stopping node counts as stalled. The daemon itself waits longer for its workers.
+const stopWithin = 20 * time.Second
+
+// Stop sends SIGTERM to the process and returns how it ended. It kills the process if it stalls or ctx ends first.
 func (n *Node) Stop(ctx context.Context) error {
 	if !n.Runs() {
 		return nil
@@ -151,6 +158,8 @@ func (n *Node) Stop(ctx context.Context) error {
 	if err := n.proc.cmd.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, stopWithin)
+	defer cancel()
 	select {
 	case <-n.proc.done:
 		if n.proc.err != nil {
@@ -158,7 +167,8 @@ func (n *Node) Stop(ctx context.Context) error {
 		}
 		return nil
 	case <-ctx.Done():
-		return errors.Join(fmt.Errorf("%s did not end after SIGTERM; its goroutines:\n%s", n.Name, n.stacks()), n.Kill())
+		last := tail(n.LogFile, 10) // names the slow workers
+		return errors.Join(fmt.Errorf("%s did not end after SIGTERM:\n%s\nIts goroutines:\n%s", n.Name, last, n.stacks()), n.Kill())
 	}
 }
 

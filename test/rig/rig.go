@@ -31,6 +31,7 @@ type Options struct {
 	Nodes  int
 	Region string               // "" means Region
 	Zones  int                  // number of zones for the nodes; 0 means three
+	Caps   string               // capabilities of the nodes, as for --cap; "" means all
 	IPs    []string             // of the nodes; nil selects free addresses in 127.0.0.0/8
 	Wrap   func(i int) []string // the command that wraps node i (from 0), such as ip netns exec
 	Init   []string             // additional arguments of init
@@ -79,7 +80,7 @@ func Form(ctx context.Context, o Options) (*Cluster, error) {
 }
 
 func (c *Cluster) newNode(i int) *Node {
-	n := &Node{Name: fmt.Sprintf("node%d", i+1), IP: c.opts.IPs[i], Bin: c.opts.Bin}
+	n := &Node{Name: fmt.Sprintf("node%d", i+1), IP: c.opts.IPs[i], Bin: c.opts.Bin, caps: c.opts.Caps}
 	n.Zone = cmp.Or(c.opts.Region, Region) + string("abcdef"[i%cmp.Or(c.opts.Zones, 3)])
 	n.Dir = filepath.Join(c.opts.Dir, n.Name)
 	if c.opts.Place != nil {
@@ -415,10 +416,21 @@ func servedWell(line string) bool {
 // ErrEnded means that a process has ended while Await waited for it.
 var ErrEnded = errors.New("the process has ended")
 
-// Await repeats try until it returns nil. If ctx ends first, the error contains try's last error.
+// Await repeats try until it returns nil. If ctx ends first, the error contains try's last error. The pauses
+// grow with the time waited, because a try that starts a client takes CPU time from what it waits for.
 func Await(ctx context.Context, what string, try func(ctx context.Context) error) error {
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
+	return await(ctx, what, time.Second, try)
+}
+
+// AwaitPromptly is Await with short pauses, for measurements.
+func AwaitPromptly(ctx context.Context, what string, try func(ctx context.Context) error) error {
+	return await(ctx, what, shortestPause, try)
+}
+
+const shortestPause = 50 * time.Millisecond
+
+func await(ctx context.Context, what string, longestPause time.Duration, try func(ctx context.Context) error) error {
+	began := time.Now()
 	var before error
 	for {
 		err := try(ctx)
@@ -435,7 +447,7 @@ func Await(ctx context.Context, what string, try func(ctx context.Context) error
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("waited in vain for %s: %w", what, err)
-		case <-tick.C:
+		case <-time.After(min(shortestPause+time.Since(began)/20, longestPause)):
 		}
 	}
 }

@@ -1,5 +1,9 @@
-// Command run runs every test of the project, the quick ones first, and ends with a summary. It never retries a test
-// and never hides a skip. It removes what tests leave behind, and counts that as a failure.
+// Command run runs the project's tests in named groups, and ends with a summary. It never retries a test and never
+// hides a skip. What tests leave behind counts as a failure.
+//
+//	run [flags] GROUP...
+//
+// A group can also be a tier: test, ci, long or all.
 package main
 
 import (
@@ -7,56 +11,33 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
-	"regexp"
-	"slices"
-	"strings"
 	"syscall"
 	"time"
 )
 
-// stage is one run of the go command.
-type stage struct {
-	name  string
-	limit time.Duration
-	args  []string
-	race  bool // needs cgo, and a separate build of every package
-}
-
-// command returns a go command with the stage's build settings.
-func (s stage) command(ctx context.Context, args ...string) *exec.Cmd {
-	cgo, flags := "CGO_ENABLED=0", []string{"-trimpath"}
-	if s.race {
-		// The cipher of bcrypt is slow on purpose, and sees only bcrypt's own copies. The SDK's generated
-		// clients are most of the code, and compile a third faster without the detector.
-		cgo, flags = "CGO_ENABLED=1", append(flags, "-race", "-gcflags=golang.org/x/crypto/blowfish=-race=false",
-			"-gcflags=github.com/aws/aws-sdk-go-v2/service/...=-race=false -dwarf=false -l")
-	}
-	cmd := exec.CommandContext(ctx, "go", slices.Insert(args, 1, flags...)...)
-	cmd.Env = append(os.Environ(), cgo)
-	return cmd
-}
-
-// options are the command's flags.
+// options are the command's flags and arguments.
 type options struct {
-	quick, compile        bool
-	base, race, tag, only string
-	match                 *regexp.Regexp
-	fuzzRuns              int
+	names                            []string
+	match                            pattern
+	race, resume, list, compile, cpu bool
+	within                           time.Duration
+	slice, quick                     string
 }
 
 func main() {
-	o := options{match: regexp.MustCompile("")}
-	flag.BoolVar(&o.quick, "quick", false, "run only the unit tests of what differs from -base")
-	flag.StringVar(&o.base, "base", "main", "the branch that -quick compares with")
-	flag.StringVar(&o.race, "race", "", "what runs under the race detector: units or all")
-	flag.StringVar(&o.tag, "tag", "", "run only the tests that this build tag adds: nightly, clients or upgrade")
-	flag.TextVar(o.match, "run", o.match, "with -tag, run only the tests that match this regular expression")
-	flag.IntVar(&o.fuzzRuns, "fuzzruns", 0, "run only the fuzz targets, each with this many new inputs")
-	flag.BoolVar(&o.compile, "compile", false, "compile all packages as the tests need them, and run nothing")
-	flag.StringVar(&o.only, "only", "", "run only the stages whose name contains this")
+	var o options
+	flag.Func("run", "run only the tests and subtests that match this `pattern`, as in go test", o.match.set)
+	flag.BoolVar(&o.race, "race", false, "use the race detector, also in the binary")
+	flag.BoolVar(&o.resume, "resume", false, "skip the jobs that passed in the last run of the same groups")
+	flag.BoolVar(&o.list, "list", false, "list the jobs, and run nothing")
+	flag.BoolVar(&o.compile, "compile", false, "install and compile what the jobs need, and run nothing")
+	flag.BoolVar(&o.cpu, "cpu", false, "run each test of the packages in the arguments alone, and print its CPU time")
+	flag.StringVar(&o.slice, "slice", "", "run about ten minutes of the jobs, chosen by this `commit`")
+	flag.StringVar(&o.quick, "quick", "", "run only the unit tests of what differs from this `branch`")
+	flag.DurationVar(&o.within, "within", 0, "skip the long jobs that might not end within this `duration`")
 	flag.Parse()
+	o.names = flag.Args()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	ok, err := run(ctx, o)
@@ -68,29 +49,45 @@ func main() {
 	}
 }
 
-func (o options) stages(ctx context.Context) ([]stage, error) {
-	switch {
-	case o.race != "" && o.race != "units" && o.race != "all":
-		return nil, fmt.Errorf("invalid -race %q: expected units or all", o.race)
-	case o.tag != "":
-		return tagged(ctx, o.tag, o.match)
-	case o.fuzzRuns > 0:
-		return fuzzStages(ctx, o.fuzzRuns)
-	}
-	return plan(ctx, o.race)
-}
-
-// run executes the stages in order, and continues after a failed one.
 func run(ctx context.Context, o options) (bool, error) {
-	if o.quick {
-		return quick(ctx, o.base)
+	switch {
+	case o.quick != "":
+		return quick(ctx, o.quick)
+	case o.cpu:
+		return measure(ctx, o.names, o.match)
 	}
-	stages, err := o.stages(ctx)
+	chosen, err := groupsNamed(o.names)
 	if err != nil {
 		return false, err
 	}
+	jobs, err := plan(ctx, chosen, o)
+	if err != nil {
+		return false, err
+	}
+	if o.slice != "" {
+		fmt.Printf("Of %d jobs, %s selects these. `make test-slice COMMIT=%[2]s` repeats them.\n", len(jobs), o.slice)
+		jobs = slice(jobs, o.slice)
+	}
+	if o.slice != "" || o.list {
+		printJobs(jobs)
+	}
+	if o.list {
+		return true, nil
+	}
+	return runJobs(ctx, jobs, o)
+}
+
+// runJobs runs the jobs in order, and continues after a failed one.
+func runJobs(ctx context.Context, jobs []job, o options) (bool, error) {
+	if err := checkPrivileges(jobs); err != nil {
+		return false, err
+	}
 	if o.compile {
-		return true, compile(ctx, stages)
+		return true, prepareAll(ctx, jobs)
+	}
+	passed, err := openJournal(o.names, o.resume)
+	if err != nil {
+		return false, err
 	}
 	scratch, err := newScratch()
 	if err != nil {
@@ -98,46 +95,29 @@ func run(ctx context.Context, o options) (bool, error) {
 	}
 	defer scratch.close()
 	var total tally
-	if defaultTags() == "" {
-		total.skipped = append(total.skipped, "all tests with the build tag system: run `sudo make test` for them")
-	}
-	for _, s := range stages {
-		if ctx.Err() != nil || !strings.Contains(s.name, o.only) {
+	deadline := time.Now().Add(o.within)
+	for i, j := range jobs {
+		if ctx.Err() != nil {
+			break
+		}
+		if passed.has(j.name) {
+			total.skipped = append(total.skipped, j.name+": passed before this run was resumed")
 			continue
 		}
-		if err := s.run(ctx, scratch, &total); err != nil {
-			return false, err
+		if left := time.Until(deadline).Round(time.Second); o.within != 0 && left < 2*j.estimate {
+			total.skipped = append(total.skipped, fmt.Sprintf("%s: takes about %s, and only %s are left", j.name, j.estimate, left))
+			continue
 		}
-	}
-	return total.end(ctx, scratch), nil
-}
-
-// compile fills the go command's cache with the packages of all stages.
-func compile(ctx context.Context, stages []stage) error {
-	for _, s := range stages {
-		args := []string{"list", "-export", "-test", "-deps"} // unlike go test, it links nothing
-		for _, a := range s.args {
-			if !strings.HasPrefix(a, "-") || strings.HasPrefix(a, "-tags=") {
-				args = append(args, a)
+		fmt.Printf("=== %s (%d of %d)\n", j.name, i+1, len(jobs))
+		failures := len(total.failed)
+		if err := j.run(ctx, scratch, &total); err != nil {
+			total.fail(fmt.Sprintf("%s: %v", j.name, err), nil)
+		}
+		if len(total.failed) == failures && ctx.Err() == nil && o.match.text == "" {
+			if err := passed.add(j.name); err != nil {
+				return false, err
 			}
 		}
-		start := time.Now()
-		cmd := s.command(ctx, args...)
-		cmd.Stderr = os.Stderr
-		if err := cmd.Run(); err != nil {
-			return fmt.Errorf("%s: %w", s.name, err)
-		}
-		fmt.Printf("%s: compiled in %s\n", s.name, time.Since(start).Round(time.Second))
 	}
-	return nil
-}
-
-func (s stage) run(ctx context.Context, scratch *scratch, total *tally) error {
-	start := time.Now()
-	fmt.Printf("=== %s\n", s.name)
-	if err := execute(ctx, s, scratch, total); err != nil {
-		return fmt.Errorf("%s: %w", s.name, err)
-	}
-	fmt.Printf("    %s took %s\n", s.name, time.Since(start).Round(time.Second))
-	return nil
+	return total.end(ctx, leftOut(jobs)), nil
 }

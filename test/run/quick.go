@@ -68,9 +68,7 @@ func quick(ctx context.Context, base string) (bool, error) {
 			return false, err
 		}
 	}
-	ok := total.end(ctx, scratch)
-	fmt.Println("Left out: the race detector, whole-system tests and known vulnerabilities. `make lint` and `make test` have them.")
-	return ok, nil
+	return total.end(ctx, "Not run: the tests with a build tag, the race detector and the rest of `make lint`.\n"), nil
 }
 
 // quickSteps returns the steps. Those that fail fastest come first: most of the lint, then the changed packages' own
@@ -90,16 +88,16 @@ func quickSteps(files []string, changed, dependent []goPackage) []step {
 	}
 	steps = append(steps, rules)
 	if own := units(changed); len(own) > 0 {
-		steps = append(steps, stage{name: "units of what changed", limit: 15 * time.Minute, args: own})
+		steps = append(steps, job{name: "units of what changed", limit: 15 * time.Minute, packages: own})
 	}
 	if len(sources) > 0 {
 		steps = append(steps,
-			check{"staticcheck", append([]string{"go", "tool", "-modfile=.ci/tools.mod", "staticcheck"}, paths(changed)...)},
+			check{"staticcheck", append([]string{"go", "run", "-modfile=.ci/tools.mod", "honnef.co/go/tools/cmd/staticcheck"}, paths(changed)...)},
 			check{"docs/api.md is up to date", []string{"go", "run", "./test/apidoc", "-check"}},
 		)
 	}
 	if others := units(dependent); len(others) > 0 {
-		steps = append(steps, stage{name: "units that depend on it", limit: 25 * time.Minute, args: others})
+		steps = append(steps, job{name: "units that depend on it", limit: 25 * time.Minute, packages: others})
 	}
 	return steps
 }

@@ -60,7 +60,7 @@ func (s *scratch) sweep() []string {
 	}
 	for _, file := range entries {
 		raw, err := os.ReadFile(file)
-		if err != nil || !hasField(raw, mark) {
+		if err != nil {
 			continue // it belongs to another user or has ended
 		}
 		pid, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))
@@ -68,7 +68,9 @@ func (s *scratch) sweep() []string {
 			continue
 		}
 		line, err := os.ReadFile(filepath.Join(filepath.Dir(file), "cmdline"))
-		if err != nil {
+		// A jailed process inherits no environment, unlike a user's pager, but its arguments name its files.
+		jailed := !bytes.Contains(raw, []byte("HOME=")) && bytes.Contains(line, []byte(s.dir+"/"))
+		if err != nil || !hasField(raw, mark) && !jailed {
 			continue
 		}
 		left = append(left, fmt.Sprintf("process %d: %s", pid, bytes.ReplaceAll(line, []byte{0}, []byte{' '})))

@@ -12,7 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
+	"sync"
 	"time"
 )
 
@@ -25,7 +25,7 @@ type event struct {
 
 func (e event) name() string { return strings.TrimPrefix(e.Package, "hive/") + "." + e.Test }
 
-// tally counts tests (and subtests) over all stages.
+// tally counts tests (and subtests) over all jobs.
 type tally struct {
 	passed  int
 	failed  []failure
@@ -59,23 +59,21 @@ func (t *tally) fail(name string, output []string) {
 	}
 }
 
-// end counts remains of the tests as failures, prints the summary and returns whether everything passed.
-func (t *tally) end(ctx context.Context, scratch *scratch) bool {
-	for _, left := range scratch.sweep() {
-		t.fail("left behind: "+left, nil)
-	}
+// end prints the summary with a note on what was not run, and returns whether everything passed.
+func (t *tally) end(ctx context.Context, notRun string) bool {
 	if ctx.Err() != nil {
 		t.fail("interrupted", nil)
 	}
-	t.summary(os.Stdout)
+	t.summary(os.Stdout, notRun)
 	return len(t.failed) == 0
 }
 
-func (t *tally) summary(w io.Writer) {
+func (t *tally) summary(w io.Writer, notRun string) {
 	fmt.Fprint(w, "\nThe slowest tests:\n")
 	for _, s := range t.slowest(10) {
 		fmt.Fprintf(w, "%7.1fs %s\n", s.seconds, s.name)
 	}
+	fmt.Fprint(w, "\n", notRun)
 	if len(t.skipped) > 0 {
 		fmt.Fprintf(w, "\n!!! %d skipped:\n  %s\n", len(t.skipped), strings.Join(t.skipped, "\n  "))
 	}
@@ -88,43 +86,16 @@ func (t *tally) summary(w io.Writer) {
 	fmt.Fprintf(w, "\n%d passed, %d failed, %d skipped\n", t.passed, len(t.failed), len(t.skipped))
 }
 
-// execute runs one stage in its own process group, so that all processes of the stage can be ended together.
-func execute(ctx context.Context, s stage, scratch *scratch, total *tally) error {
-	ctx, cancel := context.WithTimeout(ctx, s.limit)
-	defer cancel()
-	// A test that hangs prints its stacks before the stage's limit. The lint runs go vet.
-	cmd := s.command(ctx, append([]string{"test", "-json", "-vet=off", fmt.Sprint("-timeout=", s.limit*4/5)}, s.args...)...)
-	cmd.Env = append(cmd.Env, "TMPDIR="+scratch.dir)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
-	cmd.WaitDelay = 20 * time.Second
-	pipe, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	cmd.Stderr = cmd.Stdout
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	before, r := len(total.failed), newReader(total)
-	readErr := r.read(pipe)
-	waitErr := cmd.Wait()
-	if ctx.Err() == context.DeadlineExceeded {
-		total.fail(fmt.Sprintf("%s: not done after %s", s.name, s.limit), nil)
-	} else if waitErr != nil && len(total.failed) == before {
-		total.fail(fmt.Sprintf("%s: %v", s.name, waitErr), r.loose)
-	}
-	return readErr
-}
-
-// reader counts the events of one stage and prints what matters to people.
+// reader counts the events of one job and prints what matters to people.
 type reader struct {
-	total   *tally
-	output  map[string][]string // by package and test
-	running map[string]event    // the event with which a test started or continued, by package and test
-	counts  map[string]int      // passed and failed tests, by package
-	failed  map[string]bool     // packages with a failed test
-	loose   []string            // output that belongs to no test: of a build, or of the go command
+	mu       sync.Mutex // guards the fields below while events are read
+	packages int        // that have ended
+	total    *tally
+	output   map[string][]string // by package and test
+	running  map[string]event    // the event with which a test started or continued, by package and test
+	counts   map[string]int      // passed and failed tests, by package
+	failed   map[string]bool     // packages with a failed test
+	loose    []string            // output that belongs to no test: of a build, or of the go command
 }
 
 func newReader(total *tally) *reader {
@@ -155,7 +126,32 @@ func (r *reader) read(pipe io.Reader) error {
 	}
 }
 
+// reportProgress prints how far the job is every 15 seconds, until ctx ends.
+func (r *reader) reportProgress(ctx context.Context, packages int) {
+	start, tick := time.Now(), time.Tick(15*time.Second)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+		r.mu.Lock()
+		tests, oldest := 0, ""
+		for _, n := range r.counts {
+			tests += n
+		}
+		if running := slices.Collect(maps.Values(r.running)); len(running) > 0 {
+			oldest = "; running " + slices.MinFunc(running, func(a, b event) int { return a.Time.Compare(b.Time) }).name()
+		}
+		fmt.Printf("...  %s: %d tests and %d of %d packages done%s\n",
+			time.Since(start).Round(time.Second), tests, r.packages, packages, oldest)
+		r.mu.Unlock()
+	}
+}
+
 func (r *reader) take(e event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	id := e.Package + " " + e.Test
 	switch e.Action {
 	case "output":
@@ -204,6 +200,7 @@ func (r *reader) testEnd(e event, id string) {
 // packageEnd reports a package. If it failed without a failed test, its build failed or it crashed.
 func (r *reader) packageEnd(e event, id string) {
 	name := strings.TrimPrefix(e.Package, "hive/")
+	r.packages++
 	switch {
 	case e.Action == "fail" && !r.failed[e.Package]:
 		r.total.fail(name, append(r.loose, r.output[id]...))

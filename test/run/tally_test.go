@@ -16,7 +16,7 @@ func TestTheSummarySaysWhyATestFailed(t *testing.T) {
 	})
 	all.fail("interrupted", nil)
 	var out strings.Builder
-	all.summary(&out)
+	all.summary(&out, "")
 	got := slices.Collect(strings.Lines(out.String()))
 	i := slices.Index(got, "!!! failed:\n")
 	want := []string{"  s3.TestPut (1.0s)\n", "      put_test.go:12: 404 <nil>\n", "  interrupted\n", "\n", "2 passed, 2 failed, 0 skipped\n"}
@@ -33,7 +33,7 @@ func TestTheSummaryKeepsAFailureThatFollowsProgressReports(t *testing.T) {
 	}
 }
 
-func TestATestThatIsRunningWhenItsStageEndsIsNamed(t *testing.T) {
+func TestATestThatIsRunningWhenItsJobEndsIsNamed(t *testing.T) {
 	var all tally
 	err := newReader(&all).read(strings.NewReader(`{"Action":"run","Package":"hive/s3","Test":"TestPasses"}
 {"Action":"pass","Package":"hive/s3","Test":"TestPasses"}

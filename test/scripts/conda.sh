@@ -10,5 +10,6 @@ if ! command -v micromamba >/dev/null; then
   exit 1
 fi
 rm -rf "$prefix"
-micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "$@"
+test/scripts/progress.sh "Installing $*" \
+  micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "$@"
 echo "$*" >"$prefix/.installed"

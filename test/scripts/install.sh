@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Usage: install.sh demo|test|matrix|example|clients|bench|lint|guest|guest-debian|kubernetes. Installs the missing packages for that make target from
-# Debian or Ubuntu, and lists them. If nothing is missing, it needs neither network nor root.
+# Usage: install.sh NEED. Installs what is missing for a make target, a group of tests or a client, and lists it. The
+# needs are the cases below. If nothing is missing, it uses neither network nor root.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 PATH="$PWD/.tools/aws/bin:$PATH"
-target=${1:?usage: install.sh demo|test|matrix|example|clients|bench|lint|guest|guest-debian|kubernetes}
+target=${1:?usage: install.sh NEED}
 
 packages=()
 need() { # need "CHECK" PACKAGE...: PACKAGEs are wanted unless CHECK succeeds
@@ -37,11 +37,6 @@ guests() {
   guest_tools
   need 'command -v qemu-system-x86_64' qemu-system-x86
   need 'ls /usr/share/OVMF/OVMF_CODE*.fd' ovmf
-  if [ "$target" = test ]; then
-    need 'command -v qemu-system-aarch64' qemu-system-arm
-    need 'ls /usr/share/AAVMF/AAVMF_CODE*.fd' qemu-efi-aarch64
-    need 'command -v swtpm' swtpm
-  fi
   need 'ls /usr/share/seabios/bios-256k.bin' seabios
   need 'ls /usr/lib/ipxe/qemu/efi-virtio.rom' ipxe-qemu
   need 'command -v ip' iproute2
@@ -52,10 +47,20 @@ guests() {
   need 'command -v ssh && command -v ssh-keygen' openssh-client
 }
 
+# product lists the packages for the pass over the whole product.
+product() {
+  need 'command -v aws' awscli
+  need '/usr/bin/python3 -c "import boto3"' python3-boto3
+  need 'command -v rclone' rclone
+  need 'command -v node && command -v npm' nodejs npm # the web console
+  need 'command -v chromium || command -v google-chrome-stable || ls .tools/browser/chromium' chromium
+  guests
+}
+
 need 'command -v go' golang-go
 need 'test -s /etc/ssl/certs/ca-certificates.crt' ca-certificates
-[ "$target" != test ] || [ "$(id -u)" -eq 0 ] || target=lint # without root only the unit tests run
 case $target in
+  go) ;;
   lint)
     need 'command -v node && command -v npm' nodejs npm # the web console
     ;;
@@ -92,18 +97,17 @@ case $target in
       need 'command -v qemu-nbd' qemu-utils
     fi
     ;;
-  test)
-    need 'command -v aws' awscli
-    need '/usr/bin/python3 -c "import boto3"' python3-boto3
-    need 'command -v curl' curl
-    need 'command -v gcc && test -e /usr/include/stdlib.h' gcc libc6-dev # the race detector needs cgo
-    need 'command -v ip' iproute2
-    need 'command -v nft' nftables
+  test) [ "$(id -u)" -ne 0 ] || product ;; # other users test with the clients that they have
+  race) need 'command -v gcc && test -e /usr/include/stdlib.h' gcc libc6-dev ;; # for cgo
+  system)
+    product
+    need 'command -v qemu-system-aarch64' qemu-system-arm
+    need 'ls /usr/share/AAVMF/AAVMF_CODE*.fd' qemu-efi-aarch64
+    need 'command -v swtpm' swtpm
     need 'command -v iptables-nft && command -v iptables-legacy' iptables # tests use it in their own namespaces
     need 'command -v sysctl' procps
     need 'command -v openssl' openssl # verifies identity documents as guests would
     need 'command -v unshare && command -v mount' util-linux mount
-    guests
     need 'command -v ovs-vswitchd && command -v ovs-vsctl' openvswitch-switch # tests start their own; its service is not used
     need 'command -v bird' bird2 # a router for tests, which start their own; its service is not used
     need 'command -v dig' bind9-dnsutils
@@ -116,38 +120,34 @@ case $target in
     need 'ls /usr/lib/postgresql/*/bin/postgres' postgresql # tests start their own; its service is not used
     need 'command -v haproxy' haproxy # a Proxy Protocol receiver; tests start their own
     need 'command -v pebble' pebble # an ACME CA for tests
-    need 'command -v rclone' rclone # clients of S3
-    need 'command -v restic' restic
+    need 'command -v restic' restic # clients of S3
     need 'command -v s3cmd' s3cmd
-    need 'command -v node && command -v npm' nodejs npm # the web console
-    need 'command -v chromium || command -v google-chrome-stable || ls .tools/browser/chromium' chromium
     ;;
   matrix)
-    [ "$(id -u)" -eq 0 ] || { echo 'make matrix launches instances: run it as root.' >&2; exit 1; }
     guests
     need 'command -v swtpm' swtpm
     need 'command -v node && command -v npm' nodejs npm
     ;;
-  example)
-    test/scripts/conda.sh opentofu opentofu=1.11 terraform-provider-aws=6.46
-    ;;
-  clients)
-    need 'command -v mmdebstrap' mmdebstrap # the image of RDS
-    need 'command -v slapd' slapd # tests start their own; its service is not used
-    need 'command -v etcd' etcd-server # likewise
-    need 'command -v s3fs' s3fs
-    need 'command -v dnsmasq' dnsmasq-base
-    need 'command -v podman && command -v runc' podman runc
-    need 'command -v duplicity' duplicity
-    test/scripts/conda.sh terraform terraform 'terraform-provider-aws>=6.46'
-    test/scripts/conda.sh packer packer=1.9 # later releases download the amazon plugin instead of including it
+  opentofu) test/scripts/conda.sh opentofu opentofu=1.11 terraform-provider-aws=6.46 ;;
+  terraform) test/scripts/conda.sh terraform terraform 'terraform-provider-aws>=6.46' ;;
+  packer) test/scripts/conda.sh packer packer=1.9 ;; # later releases download the amazon plugin instead of including it
+  mailpit) test/scripts/conda.sh mailpit mailpit ;;
+  celery) test/scripts/conda.sh celery celery boto3 pycurl ;;
+  podman) need 'command -v podman && command -v runc' podman runc ;;
+  minio)
     test/scripts/conda.sh minio minio-server
     test/scripts/conda.sh mc minio-client
-    test/scripts/conda.sh mailpit mailpit
-    test/scripts/conda.sh celery celery boto3 pycurl
+    ;;
+  dex)
+    need 'command -v slapd' slapd # tests start their own; its service is not used
+    need 'command -v etcd' etcd-server # likewise
+    ;;
+  s3-clients)
+    need 'command -v s3fs' s3fs
+    need 'command -v duplicity' duplicity
     ;;
   *)
-    echo "install.sh: no such target: $target" >&2
+    echo "install.sh: no such need: $target" >&2
     exit 2
     ;;
 esac
@@ -155,12 +155,12 @@ esac
 root=()
 if ((${#packages[@]})) || [ -n "$lists" ]; then
   if ((${#packages[@]})); then
-    echo "make $1 needs what these packages have: ${packages[*]}"
+    echo "Installing these packages for $1: ${packages[*]}"
   else
-    echo "make $1 needs the lists of packages."
+    echo "Updating the lists of packages for $1."
   fi
   if ! command -v apt-get >/dev/null; then
-    echo "There is no apt-get here: install them (or what your system calls them) and run make $1 again." >&2
+    echo "There is no apt-get here: install them (or what your system calls them) and try again." >&2
     exit 1
   fi
   if [ "$(id -u)" -ne 0 ]; then
@@ -186,11 +186,18 @@ fi
 if [ -n "$venv" ]; then
   echo "There is no awscli package here: installing it from Python's package index into .tools/aws."
   python3 -m venv .tools/aws
-  .tools/aws/bin/pip --quiet install awscli
+  test/scripts/progress.sh 'Installing awscli' .tools/aws/bin/pip --quiet install awscli
 fi
 test/scripts/toolchain.sh
-[ "$target" != kubernetes ] || test/scripts/kubernetes.sh
-if [ "$target" = clients ]; then
-  test/scripts/dex.sh
-  test/scripts/matrix.sh # the current aws CLI and boto3
-fi
+case $target in
+  test | system) node/console/build.sh --if-possible ;;
+  kubernetes) test/scripts/kubernetes.sh ;;
+  matrix)
+    test/scripts/matrix.sh
+    make --no-print-directory build PROGRAM=bin/hive
+    ;;
+  dex)
+    test/scripts/dex.sh
+    test/scripts/matrix.sh # the current aws CLI and boto3
+    ;;
+esac

@@ -3,6 +3,7 @@
 # The argument `code` or `vulnerabilities` selects a part.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+source test/scripts/gc.sh
 failed=()
 # `go tool` would compile the standard library once more, with settings of its own.
 tool=(go run -modfile=.ci/tools.mod)

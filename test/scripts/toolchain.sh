@@ -6,7 +6,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 PATH="$PWD/.tools/go/bin:$PATH"
 
-go list -m >/dev/null 2>&1 && exit 0
+progress=$PWD/test/scripts/progress.sh
+"$progress" 'Downloading Go' bash -c 'go list -m >/dev/null 2>&1' && exit 0
 
 want=$(sed -n 's/^toolchain go//p' go.mod)
 [ -n "$want" ] || want=$(sed -n 's/^go //p' go.mod)
@@ -17,7 +18,7 @@ cache=$(mktemp -d)
 trap 'rm -rf "$cache"' EXIT
 ( # outside of the module, whose go.mod an old Go does not understand
   cd "$cache"
-  GOMODCACHE=$cache GOFLAGS=-modcacherw go mod download "$module"
+  GOMODCACHE=$cache GOFLAGS=-modcacherw "$progress" 'Downloading Go' go mod download "$module"
 )
 rm -rf .tools/go
 mkdir -p .tools

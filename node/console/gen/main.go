@@ -1,4 +1,4 @@
-// Command gen writes the types of the operations that the console's pages call, so that a wrong name is found when the pages are built. It
+// Command gen writes the types of the operations that the console's pages call, so that the type checker finds a wrong name. It
 // reads the pages for names such as 'ec2/DescribeInstances'.
 package main
 

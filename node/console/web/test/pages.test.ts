@@ -65,6 +65,9 @@ try {
 		await settled(v);
 		await v.page.locator('.feed li', { hasText: 'ConsoleLogin' }).first().waitFor(); // from before the page was opened
 		await v.page.getByText('No data yet').first().waitFor({ state: 'detached' });
+		if (name === 'light') {
+			await v.page.setViewportSize({ width: 1280, height: 1260 }); // the manual's picture shows the whole menu
+		}
 		await shot(v, `overview-${name}`, true);
 		await v.context.close();
 	}
