@@ -101,7 +101,7 @@ func end(t *testing.T, c *rig.Cluster) {
 	if t.Failed() {
 		t.Log(c.Logs(40))
 	}
-	if err := errors.Join(c.Stop(ctx), c.RemoveTables(ctx)); err != nil {
+	if err := errors.Join(c.Stop(ctx), c.ClearHost(ctx)); err != nil {
 		t.Errorf("stopping: %v", err)
 	}
 }

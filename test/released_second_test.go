@@ -28,7 +28,7 @@ func TestABackupOfTheSecondReleaseIsRestoredWhole(t *testing.T) {
 	must(t, err)
 	options := rig.Options{Bin: program(t), Dir: dir, Nodes: 3, IPs: ips, Region: "eu-west-1"}
 	c := rig.Made(options, releasedKey, releasedSecret)
-	t.Cleanup(func() { must(t, errors.Join(c.Kill(), c.RemoveTables(context.Background()))) })
+	t.Cleanup(func() { must(t, errors.Join(c.Kill(), c.ClearHost(context.Background()))) })
 	must(t, c.Restore(soon(t), filepath.Join(dir, "backups"), filepath.Join(dir, "backup.key")))
 	has(t, c.Nodes[1].Endpoint(), made)
 	must(t, c.Check(soon(t)))

@@ -70,7 +70,7 @@ func TestDirectoriesOfEachReleaseOpenWhole(t *testing.T) {
 				ips = append(ips, fmt.Sprintf("127.%d.%d.%d", at.net, nodes, i+1))
 			}
 			c := rig.Made(rig.Options{Bin: program(t), Dir: dir, Nodes: nodes, IPs: ips}, releasedKey, releasedSecret)
-			t.Cleanup(func() { must(t, errors.Join(c.Kill(), c.RemoveTables(context.Background()))) })
+			t.Cleanup(func() { must(t, errors.Join(c.Kill(), c.ClearHost(context.Background()))) })
 			must(t, c.StartAll(soon(t)))
 			has(t, c.Nodes[0].Endpoint(), made)
 			if name != "three-0.2.0" {

@@ -61,7 +61,7 @@ func (u *tutorial) stop() {
 		}
 	}
 	clearAfter(u.t, &lab{dir: u.dir})
-	must(u.t, c.RemoveTables(context.Background()))
+	must(u.t, c.ClearHost(context.Background()))
 }
 
 func (u *tutorial) on(host int, script string) (string, error) {

@@ -74,7 +74,7 @@ func (b *bench) startHive(ctx context.Context, bin, dir string, n int) (*subject
 	}
 	s := b.subjectOf(c)
 	s.note("formed and serving in %.1f s", time.Since(begin).Seconds())
-	s.stop = func() error { return errors.Join(c.Kill(), c.RemoveTables(context.WithoutCancel(ctx))) }
+	s.stop = func() error { return errors.Join(c.Kill(), c.ClearHost(context.WithoutCancel(ctx))) }
 	if err := s.trust(filepath.Join(c.Nodes[0].Dir, "ca.pem")); err != nil {
 		return nil, errors.Join(err, s.stop())
 	}

@@ -336,7 +336,7 @@ func (l *lab) greets(ctx context.Context, n *rig.Node, id string) error {
 func (l *lab) end(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), guestTime)
 	defer cancel()
-	return errors.Join(l.terminate(ctx), l.Stop(ctx), l.killGuests(), l.clearNetwork(ctx), l.RemoveTables(ctx), os.RemoveAll(l.dir))
+	return errors.Join(l.terminate(ctx), l.Stop(ctx), l.killGuests(), l.clearNetwork(ctx), l.ClearHost(ctx), os.RemoveAll(l.dir))
 }
 
 func (l *lab) terminate(ctx context.Context) error {

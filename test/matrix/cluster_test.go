@@ -78,7 +78,7 @@ func (c *cluster) stop(t *testing.T) {
 	if t.Failed() {
 		t.Log(c.Logs(10))
 	}
-	must(t, errors.Join(c.Check(ctx), c.Stop(ctx), c.RemoveTables(ctx)))
+	must(t, errors.Join(c.Check(ctx), c.Stop(ctx), c.ClearHost(ctx)))
 }
 
 // world returns the environment for one run of a scenario. Its accounts are deleted when the test ends.

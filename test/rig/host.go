@@ -14,9 +14,9 @@ import (
 	"strings"
 )
 
-// RemoveTables removes the nftables tables that the stopped nodes have on this host. They outlive a daemon on purpose, for they fence its
-// guests. But every packet of the host passes all of them, so those of a hundred ended clusters would slow down whatever runs later.
-func (c *Cluster) RemoveTables(ctx context.Context) error {
+// ClearHost removes the nftables tables and network namespaces that the stopped nodes have on this host. They outlive a
+// daemon on purpose, for they connect and fence its guests.
+func (c *Cluster) ClearHost(ctx context.Context) error {
 	if os.Geteuid() != 0 {
 		return nil // the nodes could not make any
 	}
@@ -28,7 +28,7 @@ func (c *Cluster) RemoveTables(ctx context.Context) error {
 		return fmt.Errorf("nft list tables: %w", err)
 	}
 	tags := slices.Clone(c.destroyed)
-	for _, n := range c.Nodes {
+	for _, n := range slices.Concat(c.Nodes, c.created) {
 		tag, err := n.hostTag()
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // the test has destroyed the node
@@ -39,13 +39,13 @@ func (c *Cluster) RemoveTables(ctx context.Context) error {
 		tags = append(tags, tag)
 	}
 	for _, tag := range tags {
-		if err := os.RemoveAll("/run/hive-lease-" + tag); err != nil {
+		if err := errors.Join(os.RemoveAll("/run/hive-lease-"+tag), removeNamespaces(ctx, tag)); err != nil {
 			return err
 		}
 	}
 	var script strings.Builder
 	for line := range strings.Lines(string(tables)) {
-		if slices.ContainsFunc(tags, func(tag string) bool { return strings.HasSuffix(line, "-"+tag+"\n") }) {
+		if slices.ContainsFunc(tags, func(tag string) bool { return strings.Contains(line, "-"+tag) }) {
 			script.WriteString("delete " + line)
 		}
 	}
@@ -60,7 +60,17 @@ func (c *Cluster) RemoveTables(ctx context.Context) error {
 	return nil
 }
 
-// Destroy kills a node and removes its directory. RemoveTables still finds its tables.
+func removeNamespaces(ctx context.Context, tag string) error {
+	paths, err := filepath.Glob("/run/netns/hive-" + tag + "-*")
+	for _, path := range paths {
+		if out, failed := exec.CommandContext(ctx, "ip", "netns", "del", filepath.Base(path)).CombinedOutput(); failed != nil {
+			err = errors.Join(err, fmt.Errorf("ip netns del: %w: %s", failed, out))
+		}
+	}
+	return err
+}
+
+// Destroy kills a node and removes its directory. ClearHost still finds its tables.
 func (c *Cluster) Destroy(n *Node) error {
 	tag, err := n.hostTag()
 	if err != nil {

@@ -50,6 +50,7 @@ type Cluster struct {
 	ScanTime          time.Duration // what a large index adds to the time limit of a check that reads all keys
 	opts              Options
 	vxlan             int      // UDP port of node1 minus one
+	created           []*Node  // includes those that a test has taken out of Nodes
 	destroyed         []string // tags of the nodes that Destroy has removed
 }
 
@@ -95,6 +96,7 @@ func (c *Cluster) newNode(i int) *Node {
 	if c.opts.Env != nil {
 		n.Env = c.opts.Env(i)
 	}
+	c.created = append(c.created, n)
 	return n
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `make lint` runs these checks, the fastest first. It runs all of them and lists the failed ones at the end.
-# The argument `code` or `vulnerabilities` selects a part.
+# The argument `code` or `vulnerabilities` selects a part. Neither has the import rules, which `make test` runs too.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source test/scripts/gc.sh
@@ -43,7 +43,6 @@ vulnerabilities() {
 code() {
   check gofmt formatted
   check 'shell scripts parse' shell_parses
-  check 'import rules' go test -count=1 .
   check 'generated code is up to date' go run ./awsd/gen -check
   check 'the lists of tables are up to date' go run ./fsm/gen -check
   check 'docs/api.md is up to date' go run ./test/apidoc -check
@@ -58,7 +57,7 @@ code() {
 }
 
 case ${1:-all} in
-  all) code; check govulncheck vulnerabilities ;;
+  all) check 'import rules' go test -count=1 .; code; check govulncheck vulnerabilities ;;
   code) code ;;
   vulnerabilities) check govulncheck vulnerabilities ;;
   *) echo "lint: there is no part '$1': use code or vulnerabilities" >&2; exit 2 ;;
