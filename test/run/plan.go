@@ -115,7 +115,7 @@ func (p planner) selected(keep func(test) bool) []test {
 func (p planner) units(name, tags string, keep func(test) bool) job {
 	return job{name: name, tags: tags, limit: 30 * time.Minute, packages: packagesOf(p.selected(keep)), flags: []string{
 		"-count=1", "-run=" + p.match.text,
-		fmt.Sprint("-p=", runtime.NumCPU()+1), fmt.Sprint("-parallel=", 3*runtime.NumCPU()),
+		fmt.Sprint("-p=", runtime.NumCPU()+1), fmt.Sprint("-parallel=", 2*runtime.NumCPU()),
 	}}
 }
 
@@ -137,7 +137,8 @@ func (p planner) raced(tags string, folders ...string) job {
 	j := p.units("race detector on "+strings.Join(folders, ", "), tags, func(t test) bool {
 		return (t.group == "unit" || t.group == tags) && slices.Contains(folders, t.folder()) && withoutRace[t.pkg] == ""
 	})
-	j.race = true
+	// The detector makes even idle clusters expensive, and too many of them lose their leaders.
+	j.race, j.flags = true, append(j.flags, fmt.Sprint("-p=", runtime.NumCPU()), fmt.Sprint("-parallel=", runtime.NumCPU()))
 	return j
 }
 

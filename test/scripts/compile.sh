@@ -21,7 +21,7 @@ report() {
     elif [ -n "$line" ]; then
       echo "$line"
     fi
-    if ((SECONDS >= due)); then
+    if ((begun > 0 && SECONDS >= due)); then
       echo "Compiling $what: package $begun of $total, $current ($SECONDS s)"
       due=$((SECONDS + 10))
     fi
