@@ -109,6 +109,16 @@ func TestWebIdentityBecomesARoleWithoutASignature(t *testing.T) {
 	_, err := p.assume(plain, tagged)
 	wants(t, err, "AccessDenied", "Not authorized to perform sts:TagSession")
 	ok(p.assume(plain, p.token(nil)))(t)
+
+	const flat = "https://aws.amazon.com/tags/"
+	blue := w.role(home, "blue", trusts(trustIDP, webs,
+		`{"StringEquals":{"aws:RequestTag/Team":"blue"},"ForAnyValue:StringEquals":{"sts:TransitiveTagKeys":"Team"}}`), nil)
+	flattened := claims{flat + "principal_tags/Team": "blue", flat + "transitive_tag_keys": []string{"Team"}}
+	ok(p.assume(blue, p.token(flattened)))(t)
+	flattened["https://aws.amazon.com/tags"] = claims{"principal_tags": claims{"Team": []string{"red"}}}
+	if _, err := p.assume(role, p.token(flattened)); err == nil {
+		t.Error("a tag can have two values")
+	}
 }
 
 func TestWebIdentityIsRefusedForWhatIsWrongWithIt(t *testing.T) {
@@ -138,6 +148,7 @@ func TestWebIdentityIsRefusedForWhatIsWrongWithIt(t *testing.T) {
 		"over":                 {p.token(claims{"exp": now - 1}), "ExpiredTokenException", "Token expired: current date/time"},
 		"not yet":              {p.token(claims{"nbf": now + 3600}), "IDPRejectedClaim", ""},
 		"another subject":      {p.token(claims{"sub": "repo:y"}), "AccessDenied", "Not authorized to perform sts:AssumeRoleWithWebIdentity"},
+		"a flattened list":     {p.token(claims{"https://aws.amazon.com/tags/principal_tags/k": []string{"a", "b"}}), "InvalidIdentityToken", "malformed"},
 		"tags that are none":   {p.token(claims{"https://aws.amazon.com/tags": "x"}), "InvalidIdentityToken", "malformed"},
 	} {
 		_, err := p.assume(role, c.token)

@@ -196,7 +196,8 @@ func (id *webIdentity) prove(token *jwt.JSONWebToken) error {
 		}
 	}
 	if !tried {
-		return invalidIdentity("Couldn't retrieve verification key from your identity provider,  please reference AssumeRoleWithWebIdentity documentation for requirements")
+		return invalidIdentity("Couldn't retrieve verification key from your identity provider,  please reference AssumeRoleWithWebIdentity documentation for requirements. " +
+			"If the provider has rotated its keys, ask your operator to run `hive account oidc-keys`.")
 	}
 	return invalidIdentity("The signature of the ID Token cannot be verified with the keys of the identity provider.")
 }
@@ -288,28 +289,35 @@ func (id *webIdentity) tags(ask *assumption, c *principal.Caller) error {
 		}
 		ask.session.SourceIdentity = ask.source
 	}
-	raw, ok := id.claims[claimTags]
-	if !ok {
-		return nil
-	}
 	var given struct {
 		Tags       map[string][]string `json:"principal_tags"`
 		Transitive []string            `json:"transitive_tag_keys"`
 	}
-	if err := json.Unmarshal(raw, &given); err != nil {
+	if raw, ok := id.claims[claimTags]; ok && json.Unmarshal(raw, &given) != nil {
 		return invalidIdentity("The claim %s is malformed.", claimTags)
 	}
-	for key, values := range given.Tags {
-		if len(values) != 1 {
-			return invalidIdentity("The claim %s is malformed: a tag must have exactly one value.", claimTags)
+	flattened := map[string][]string{}
+	for name, raw := range id.claims { // the form for providers without nested claims
+		if key, ok := strings.CutPrefix(name, claimTags+"/principal_tags/"); ok {
+			flattened[key] = claimValues(raw)
+		} else if name == claimTags+"/transitive_tag_keys" {
+			given.Transitive = append(given.Transitive, claimValues(raw)...)
 		}
-		ask.session.Tags = append(ask.session.Tags, principal.Tag{Key: key, Value: values[0]})
+	}
+	for _, tags := range []map[string][]string{given.Tags, flattened} {
+		for key, values := range tags {
+			if len(values) != 1 {
+				return invalidIdentity("The claim %s is malformed: a tag must have exactly one value.", claimTags)
+			}
+			ask.session.Tags = append(ask.session.Tags, principal.Tag{Key: key, Value: values[0]})
+		}
 	}
 	slices.SortFunc(ask.session.Tags, func(a, b principal.Tag) int { return strings.Compare(a.Key, b.Key) })
+	ask.session.Tags = slices.Compact(ask.session.Tags) // both forms may have a tag, but only with the same value
 	if err := checkSessionTags(ask.session.Tags); err != nil {
 		return err
 	}
-	return inherit(&ask.session, c, given.Transitive)
+	return inherit(&ask.session, c, slices.Compact(slices.Sorted(slices.Values(given.Transitive))))
 }
 
 // claimValues returns the values of a claim for conditions, or nothing if the claim is an object.
