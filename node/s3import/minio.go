@@ -163,7 +163,7 @@ func (p minioPolicy) translate(parent string) (string, error) {
 		if !ok || statement["NotAction"] != nil {
 			return "", errors.New("only statements with a list of actions can be imported")
 		}
-		if foreignKey.MatchString(fmt.Sprint(statement["Condition"], statement["Resource"])) {
+		if foreignKey.MatchString(fmt.Sprint(statement["Condition"], statement["Resource"], statement["NotResource"])) {
 			return "", errors.New("it uses condition keys that only MinIO has")
 		}
 		var kept []string
@@ -178,8 +178,10 @@ func (p minioPolicy) translate(parent string) (string, error) {
 		if slices.Sort(kept); len(kept) > 0 {
 			statement = maps.Clone(statement)
 			statement["Action"] = slices.Compact(kept)
-			if resources, ok := statement["Resource"].([]any); ok { // each export has another order
-				slices.SortFunc(resources, func(a, b any) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
+			for _, name := range []string{"Resource", "NotResource"} {
+				if statement[name] != nil {
+					statement[name] = withBuckets(statement[name], (statement["Effect"] == "Deny") == (name == "Resource"))
+				}
 			}
 			delete(statement, "Sid") // IAM restricts its characters
 			out.Statement = append(out.Statement, statement)
@@ -210,4 +212,25 @@ func withVersionActions(actions []string) []string {
 		}
 	}
 	return actions
+}
+
+// withBuckets adds the buckets that resources cover in MinIO, which matches a request for a bucket as "BUCKET/". The result
+// is sorted, because each export has another order.
+func withBuckets(resources any, restricts bool) (all []string) {
+	list, ok := resources.([]any)
+	if !ok {
+		list = []any{resources}
+	}
+	for _, r := range list {
+		pattern := fmt.Sprint(r)
+		all = append(all, pattern)
+		bucket, key, ok := strings.Cut(pattern, "/")
+		// Any other wildcard in the bucket's name would also match further objects.
+		exact := !strings.ContainsAny(bucket, "*?") || key != "" && strings.HasSuffix(bucket, "*")
+		if ok && strings.Trim(key, "*") == "" && (exact || restricts) {
+			all = append(all, bucket)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
