@@ -274,13 +274,18 @@ func checkUnsigned(r *http.Request, c *Claim) error {
 	return errUnsignedHeaders(strings.Join(unsigned, ", "))
 }
 
+var preconditions = []string{"if-match", "if-none-match", "if-modified-since", "if-unmodified-since"}
+
 // adoptParameters takes the signature's own parameters out of a presigned URL, so that routing sees what the
-// request is about. For S3 it also makes headers of the other x-amz parameters: clients move the headers of
+// request is about. For S3 it also makes headers of the other x-amz parameters and of preconditions:
+// clients move the headers of
 // a request that they presign into its query, and S3 reads them there.
 func adoptParameters(r *http.Request, c *Claim, d dialect) {
 	for name, values := range c.values {
 		lower := strings.ToLower(name)
-		if !strings.HasPrefix(lower, "x-amz-") {
+		if d == dialectS3 && slices.Contains(preconditions, lower) { // signed, so a header cannot replace it
+			r.Header[textproto.CanonicalMIMEHeaderKey(lower)] = values
+		} else if !strings.HasPrefix(lower, "x-amz-") {
 			continue
 		}
 		delete(c.values, name)

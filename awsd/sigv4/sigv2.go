@@ -225,7 +225,7 @@ func adoptParameters2(r *http.Request, values url.Values) error {
 		lower := strings.ToLower(name)
 		switch {
 		case name == "AWSAccessKeyId", name == "Signature", name == "Expires":
-		case strings.HasPrefix(lower, "x-amz-"), lower == "content-type", lower == "content-md5":
+		case strings.HasPrefix(lower, "x-amz-"), lower == "content-type", lower == "content-md5", slices.Contains(preconditions, lower):
 			key := textproto.CanonicalMIMEHeaderKey(lower)
 			if key == lower || strings.ContainsAny(strings.Join(given, ""), "\r\n\x00") {
 				return errQuery() // no header that could be sent
