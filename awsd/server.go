@@ -277,8 +277,7 @@ func (x *exchange) fail(r *http.Request, err error) {
 		x.code, x.cut = "ClientGone", true
 		return
 	}
-	if !x.asks || x.wire == nil || x.wire.total > 0 {
-		x.finishReading()
+	if x.wire == nil || (!x.asks || x.wire.total > 0) && x.finishReading() {
 		x.sendError(r, refusal)
 		return
 	}
@@ -299,34 +298,42 @@ func (x *exchange) sendError(r *http.Request, refusal *protocol.Error) {
 	}
 }
 
-// maxFinish is the number of bytes that are read of a refused request's body.
+// maxFinish is the number of bytes of a refused request's body that are read before the answer, to keep its connection.
 const maxFinish = 8 << 20
 
-// finishReading reads the rest of a refused request's body if it is short. net/http reads only 256 KiB and then closes the connection, so a
-// client that is still sending could lose the answer.
-func (x *exchange) finishReading() {
-	if x.wire == nil || x.length-x.wire.total > maxFinish {
-		return
-	}
-	x.readRest()
+// finishReading reads the rest of a refused request's body if it is short, and reports whether nothing more will come. net/http reads
+// only 256 KiB and then closes the connection, so a client that is still sending could lose the answer.
+func (x *exchange) finishReading() bool {
+	return x.wire == nil || x.length-x.wire.total <= maxFinish && !x.discard(maxFinish+1)
 }
 
-// lingerFor is the time that a client has, after its answer, to close the connection or to send more of its body.
-const lingerFor = time.Second
+const (
+	// lingerFor is the time that a client has, after its answer, to close the connection or to send more of its body.
+	lingerFor = time.Second
+	// maxLinger is the time for which a client can go on sending.
+	maxLinger = 30 * time.Second
+)
 
-// linger keeps the connection open after a request was refused before its body was requested. Some clients send the body anyway, as Go's
-// does if the answer takes longer than a second. They would lose the answer if the connection closed. Reading the body after the answer
-// does not send a 100.
+// linger keeps the connection open after a request was refused whose body is long or was not requested. Many clients read the answer
+// only when they have sent all of it, and would lose the answer if the connection closed. Reading the body after the answer does not
+// send a 100.
 func (x *exchange) linger() {
 	if err := x.wire.control.Flush(); err != nil {
 		return // the client has gone
 	}
 	x.wire.patience, x.wire.waited = lingerFor, 0
-	x.readRest()
+	for began := time.Now(); time.Since(began) < maxLinger; {
+		if !x.discard(1 << 20) {
+			return
+		}
+	}
 }
 
-func (x *exchange) readRest() {
-	if _, err := io.CopyN(io.Discard, x.wire, maxFinish); err != nil && !errors.Is(err, io.EOF) {
+// discard reads n bytes of the body, and reports whether it had that many.
+func (x *exchange) discard(n int64) bool {
+	_, err := io.CopyN(io.Discard, x.wire, n)
+	if err != nil && !errors.Is(err, io.EOF) {
 		x.Log.Debug("cannot drain the body of a rejected request", "request", x.id, "err", err) // the answer may still reach it
 	}
+	return err == nil
 }
