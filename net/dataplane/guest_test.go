@@ -129,7 +129,10 @@ func htons(n uint16) uint16 { return n<<8 | n>>8 }
 func onDevice(network, address string) (net.PacketConn, error) {
 	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		var set error
-		err := c.Control(func(fd uintptr) { set = unix.BindToDevice(int(fd), "eth0") })
+		err := c.Control(func(fd uintptr) {
+			// A command that a parallel test is starting holds a closed socket until its exec.
+			set = errors.Join(unix.BindToDevice(int(fd), "eth0"), unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1))
+		})
 		return errors.Join(err, set)
 	}}
 	return lc.ListenPacket(context.Background(), network, address)
