@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os/exec"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -28,16 +29,21 @@ var layers = [][]string{
 // rule relates packages to imports. Both are space-separated patterns; one that ends in /... includes subpackages.
 type rule struct{ packages, imports, reason string }
 
+// modules are the packages with the records of services.
+const modules = "hive/service/*/*fsm"
+
 // confined packages import nothing of this module but what is listed and the leaves in internal.
 var confined = []rule{
 	{"hive/fsm", "", "the state is a pure function of the log"},
+	{modules, "hive/fsm " + modules, "the state is a pure function of the log"},
 	{"hive/awsd/auth/principal hive/awsd/auth/awspolicy", "", "every service imports them"},
 	{"hive/awsd/auth/policy hive/awsd/auth/session", "hive/awsd/auth/principal", "they look nothing up"},
 	{"hive/awsd/protocol hive/awsd/sigv4 hive/awsd/api/...", "hive/awsd/protocol hive/awsd/auth/principal",
 		"the wire protocols know no resource"},
 	{"hive/awsd", "hive/awsd/auth/... hive/awsd/protocol hive/awsd/sigv4", "the server gets the services as tables"},
-	{"hive/ebs/nbd hive/net/bgp hive/vm/image hive/vm/cgroup hive/s3/columnar hive/s3/multimd5", "",
+	{"hive/ebs/nbd hive/net/bgp hive/vm/jail hive/vm/cgroup hive/s3/columnar hive/s3/multimd5", "",
 		"they know no record"},
+	{"hive/vm/image", "hive/vm/jail", "it knows no record"},
 	{"hive/service/events/natsd hive/service/events/pattern hive/service/iam/saml", "", "they know no record"},
 	{"hive/net/vpc hive/ec2/blockdevice hive/ec2/scheduler", "hive/fsm", "they are pure functions of the state"},
 	{"hive/net/imds", "hive/fsm hive/net/vpc", "the metadata service reads records and never the network"},
@@ -51,7 +57,8 @@ var confined = []rule{
 		"it gets Raft groups and other nodes as interfaces, so its tests need no cluster"},
 	{"hive/node/console", "hive/awsd/protocol hive/awsd/auth/... hive/service/iam",
 		"the console can do nothing that its user cannot"},
-	{"hive/cmd/hive", "hive/fsm hive/node/... hive/vm/...", "commands start the daemon or call it, and wire nothing"},
+	{"hive/cmd/hive", "hive/fsm hive/node/... hive/vm/... hive/service/rds/db*",
+		"commands start the daemon or call it, and wire nothing"},
 	{"hive/test hive/test/rig hive/test/ordeal hive/test/matrix", "hive/node/admin hive/test/...",
 		"whole-system tests drive the binary"},
 }
@@ -65,6 +72,7 @@ var reserved = []rule{
 		"a service records the desired state and touches no guest, block or link"},
 	{"hive/node/... hive/s3/...", "hive/s3 hive/ec2", "a service gets other services as interfaces"},
 	{"hive/cmd/... hive/node/console/gen", "hive/node", "the parts of a node do not know its wiring"},
+	{"hive/node hive/service/...", modules, "the core reads them through fsm.Module"},
 	{"hive/fsm hive/raftnode hive/node/...", "github.com/hashicorp/raft", "no service asks who leads"},
 	{"hive/fsm hive/raftnode hive/shard hive/internal/boltfile hive/service/cloudwatch/points", "go.etcd.io/bbolt/...",
 		"there is no second store of records"},
@@ -76,9 +84,11 @@ var reserved = []rule{
 
 // forbidden imports must not appear in the listed packages.
 var forbidden = []rule{
-	{"hive/fsm", "math/rand/... crypto/rand hive/internal/clock", "Apply must give the same result on every node"},
-	{"hive/fsm", "os/exec net net/http", "Apply has no side effects"},
+	{"hive/fsm " + modules, "math/rand/... crypto/rand hive/internal/clock", "Apply must give the same result on every node"},
+	{"hive/fsm " + modules, "os/exec net net/http", "Apply has no side effects"},
 	{"hive/fsm hive/raftnode", "hive/internal/supervise", "a node that skipped an entry would diverge"},
+	{"hive/service hive/service/iam/... hive/service/kms/... hive/service/managed", modules,
+		"a change of one service's records must not recompile all services"},
 	{"hive/shard", "os/exec", "files are its only effect"},
 	{"hive/...", "github.com/stretchr/testify/...", "the testing package is enough"},
 }
@@ -121,7 +131,8 @@ func matches(pattern, name string) bool {
 		return true
 	}
 	base, below := strings.CutSuffix(pattern, "/...")
-	return name == base || below && strings.HasPrefix(name, base+"/")
+	same, _ := path.Match(base, name) // the patterns are valid
+	return same || below && strings.HasPrefix(name, base+"/")
 }
 
 func matchesAny(patterns []string, name string) bool {
@@ -161,6 +172,7 @@ func TestImportsPointDownward(t *testing.T) {
 				t.Errorf("%s imports %s, which is for tests", from, to)
 			case element(from, 1) != element(to, 1) && layerOf(to) >= layerOf(from):
 				t.Errorf("%s imports %s, which is not in a lower layer", from, to)
+			case to == "hive/service/managed": // no service, but a part of several
 			case to == "hive/service/"+element(to, 2) && element(from, 1) == "service" && !matches(to+"/...", from):
 				t.Errorf("%s imports %s: a service gets other services as interfaces", from, to)
 			}

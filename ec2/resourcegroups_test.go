@@ -207,7 +207,7 @@ func TestWhatIAMHasIsTaggedByARN(t *testing.T) {
 
 func taggingAPI(r *rig, users *iam.Service) *tagging.Service {
 	env := service.Env{Region: ec2test.Region, Control: r.Group, Log: slog.New(slog.DiscardHandler)}
-	return tagging.New(env, tagging.Sources{"ec2": r.service, "iam": users, "s3": s3.NewControl(s3.New(s3.Config{}))})
+	return tagging.New(env, service.TagSources{"ec2": r.service, "iam": users, "s3": s3.NewControl(s3.New(s3.Config{}))})
 }
 
 func TestWhatIsNamedByARNComesOnOnePage(t *testing.T) {

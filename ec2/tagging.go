@@ -152,7 +152,7 @@ func (s *Service) taggedARN(owner fsm.AccountID, id string) string {
 	return "arn:aws:ec2:" + s.Region + ":" + string(owner) + ":" + kind.TagType + "/" + id
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
 	for id, x := range fsm.TaggedResources(v, owner) {
 		if arn := s.taggedARN(owner, id); arn != "" {
@@ -161,7 +161,7 @@ func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	_, id, _ := strings.Cut(arn, "/")
 	if s.taggedARN(base.Account(c), id) != arn {

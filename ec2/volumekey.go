@@ -46,7 +46,7 @@ type keyUser struct {
 
 func keyUserOf(c *principal.Caller, dry *bool) *keyUser {
 	u := &keyUser{account: base.Account(c), caller: c, dry: aws.ToBool(dry)}
-	if u.account == fsm.DatabaseAccount {
+	if u.account.Managed() {
 		u.caller = nil
 	}
 	return u
@@ -137,20 +137,14 @@ func (s *Service) usableKey(v *fsm.View, u *keyUser, use keyUse) (*fsm.CustomerK
 		return nil, u.may(use)
 	}
 	x, ok := fsm.CustomerKeys.Get(v, use.key)
-	state := ""
-	switch {
-	case !ok:
-		state = "deleted. Data encrypted with it cannot be decrypted"
-	case x.Deletion != 0:
-		state = "pending deletion. Cancel the deletion and enable the key"
-	case x.PendingImport():
-		state = "pending import. Import its key material"
-	case x.Disabled:
-		state = "disabled. Enable it"
-	default:
+	fault := x.Fault()
+	if !ok {
+		fault = "is deleted. Data encrypted with it cannot be decrypted"
+	}
+	if fault == fsm.KeyUsable {
 		return &x, u.may(use)
 	}
-	return nil, base.Bad("CustomerKeyHasBeenRevoked", "The KMS key cannot be accessed: %s is %s.", s.customerKeyARN(u.account, use.key), state)
+	return nil, base.Bad("CustomerKeyHasBeenRevoked", "The KMS key cannot be accessed: %s %s.", s.customerKeyARN(u.account, use.key), fault)
 }
 
 // mayOpen refuses a request that gets at encrypted data, unless their key is usable.
@@ -186,7 +180,7 @@ func (s *Service) mayStart(ctx context.Context, c *principal.Caller, ids []strin
 
 // keyNamed returns the key of KMS that a request names by its id, an alias, or the ARN of either. "" is the account's key ring.
 func (s *Service) keyNamed(v *fsm.View, account fsm.AccountID, name string) (fsm.CustomerKeyID, error) {
-	if tenants, ok := fsm.CustomerKeys.Get(v, fsm.CustomerKeyID(name)); ok && account == fsm.DatabaseAccount {
+	if tenants, ok := fsm.CustomerKeys.Get(v, fsm.CustomerKeyID(name)); ok && account.Managed() {
 		account = tenants.Account
 	}
 	x, ok := s.keyScope(account).Resolve(v, name)

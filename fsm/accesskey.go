@@ -62,7 +62,7 @@ func AccessKeysOf(v *View, account AccountID, user EntityID) []AccessKey {
 
 // AccessKeysIn returns the keys of an account's root user and users.
 func AccessKeysIn(v *View, account AccountID) []AccessKey {
-	return records(accessKeys.Scan(v, accessKeyKey(Key(string(account), ""))))
+	return Collect(accessKeys.Scan(v, accessKeyKey(Key(string(account), ""))))
 }
 
 func putAccessKey(w *Writer, key AccessKey) {

@@ -23,7 +23,7 @@ type AccessPoint struct {
 var AccessPoints = NewTable(Schema[string, AccessPoint]{
 	Name: "access-point", Watch: watchAccessPoint,
 	Indexes: []TableIndex[AccessPoint]{
-		{ByBucket, func(x *AccessPoint) []string { return under(x.Bucket) }},
+		{ByBucket, func(x *AccessPoint) []string { return Under(x.Bucket) }},
 		{ByName, func(x *AccessPoint) []string { return []string{x.Alias} }},
 	},
 })
@@ -104,8 +104,8 @@ func BlockOf(v *View, bucket BucketName, owner AccountID) PublicAccessBlock {
 }
 
 func watchAccessPoint(w *Writer, _ string, old, now *AccessPoint) {
-	p := either(old, now)
-	w.tellChange("aws.s3", "Access Point", p.Account, p.Resource(regionMark), p.Name, changeOf(old, now))
+	p := Either(old, now)
+	w.tellChange("aws.s3", "Access Point", p.Account, p.Resource(RegionMark), p.Name, changeOf(old, now))
 }
 
 func watchAccountBlock(w *Writer, account AccountID, old, now *PublicAccessBlock) {

@@ -55,11 +55,11 @@ func watchAccount(w *Writer, id AccountID, old, now *Account) {
 	if old != nil && now != nil && old.Name == now.Name && old.Suspended == now.Suspended {
 		return // only its credentials for events changed
 	}
-	w.tell(Notice{
+	w.Publish(Notice{
 		Source: "hive.cluster", DetailType: "Hive Account Change",
 		Detail: map[string]string{
-			"account": string(id), "name": either(old, now).Name, "change": changeOf(old, now),
-			"suspended#": strconv.FormatBool(either(old, now).Suspended),
+			"account": string(id), "name": Either(old, now).Name, "change": changeOf(old, now),
+			"suspended#": strconv.FormatBool(Either(old, now).Suspended),
 		},
 	})
 }
@@ -182,7 +182,7 @@ func (c *DeleteAccount) Check(v *View) error {
 }
 
 func (c *DeleteAccount) Record(w *Writer) {
-	for _, key := range records(accessKeys.Scan(&w.View, accessKeyKey(Key(string(c.ID), "")))) {
+	for _, key := range Collect(accessKeys.Scan(&w.View, accessKeyKey(Key(string(c.ID), "")))) {
 		accessKeyOwners.Delete(w, key.ID)
 	}
 	if alias := SettingsOf(&w.View, c.ID).Alias; alias != "" {
@@ -226,11 +226,11 @@ func (c *EraseAccount) Record(w *Writer) {
 
 // dropDefaultVPC removes an account's default network, which must have no interfaces.
 func dropDefaultVPC(w *Writer, id VPCID) {
-	for _, s := range records(Subnets.By(&w.View, ByVPC, string(id))) {
+	for _, s := range Collect(Subnets.By(&w.View, ByVPC, string(id))) {
 		Subnets.Delete(w, s.ID)
 		resourceTags.Delete(w, string(s.ID))
 	}
-	for _, g := range records(SecurityGroups.By(&w.View, ByVPC, string(id))) {
+	for _, g := range Collect(SecurityGroups.By(&w.View, ByVPC, string(id))) {
 		SecurityGroups.Delete(w, g.ID)
 		resourceTags.Delete(w, string(g.ID))
 	}
@@ -238,8 +238,8 @@ func dropDefaultVPC(w *Writer, id VPCID) {
 	resourceTags.Delete(w, string(id))
 }
 
-// records collects the records of a scan, so that the caller can write to the table while it loops over them.
-func records[K, V any](scan iter.Seq2[K, V]) (out []V) {
+// Collect collects the records of a scan, so that the caller can write to the table while it loops over them.
+func Collect[K, V any](scan iter.Seq2[K, V]) (out []V) {
 	for _, r := range scan {
 		out = append(out, r)
 	}
@@ -257,8 +257,7 @@ var accountTables = []*rawTable{
 	userMFA.raw, oidcProviders.raw, samlProviders.raw, serverCertificates.raw, jobs.raw, tokenIssuers.raw,
 	DeclinedNetworks.raw, HostedZones.raw, RecordSets.raw, ZoneChanges.raw, KeyRings.raw, EBSSettingsOf.raw,
 	EC2SettingsOf.raw, resourceTags.raw, AccessPoints.raw, AccountBlocks.raw, ReplicationTargets.raw,
-	DelegationSets.raw, DNSHealthChecks.raw, AccountCAs.raw, CertificateOrders.raw, ScalingMessages.raw,
-	LogPolicies.raw,
+	DelegationSets.raw, DNSHealthChecks.raw, AccountCAs.raw, CertificateOrders.raw,
 }
 
 // Valid reports whether the id is 12 digits.
@@ -279,9 +278,9 @@ func validIAM(name string, longest int) bool {
 	return name != "" && len(name) <= longest && !strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// tenants returns the accounts except that of RDS.
+// tenants returns the accounts except the managed ones.
 func tenants(v *View) []Account {
-	return slices.DeleteFunc(Accounts(v, ""), func(a Account) bool { return a.ID == DatabaseAccount })
+	return slices.DeleteFunc(Accounts(v, ""), func(a Account) bool { return a.ID.Managed() })
 }
 
 // FirstAccount returns the account that init created, or "" if there is none yet.

@@ -44,7 +44,7 @@ var Addresses = NewTable(Schema[string, Address]{
 	Is: Resource{
 		Type: "elastic-ip", Prefix: "eipalloc", Service: "ec2", Trail: "AWS::EC2::EIP", Quota: QuotaAddresses, Event: "Elastic IP",
 	},
-	Indexes: []TableIndex[Address]{{ByInterface, func(x *Address) []string { return under(x.Interface) }}},
+	Indexes: []TableIndex[Address]{{ByInterface, func(x *Address) []string { return Under(x.Interface) }}},
 })
 
 // disassociateAddresses keeps the account's addresses when their interface, or the private address there, is removed. An address that was

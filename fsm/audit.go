@@ -56,10 +56,10 @@ func keyOfAudit(account AccountID, index uint64, place int) auditKey {
 var auditEvents = NewTable(Schema[auditKey, AuditEvent]{Name: "audit", Watch: watchAudit})
 
 func watchAudit(w *Writer, _ auditKey, old, now *AuditEvent) {
-	e := either(old, now)
-	w.count(e.Account, auditCount, one(now)-one(old))
+	e := Either(old, now)
+	w.AddUsage(e.Account, auditCount, one(now)-one(old))
 	if e.changedNothing() {
-		w.count(e.Account, auditIdleCount, one(now)-one(old))
+		w.AddUsage(e.Account, auditIdleCount, one(now)-one(old))
 	}
 	if old != nil {
 		return
@@ -73,7 +73,7 @@ func watchAudit(w *Writer, _ auditKey, old, now *AuditEvent) {
 	if err != nil {
 		detail = []byte("{}") // Parameters are not valid JSON: their proposer's mistake
 	}
-	w.tell(Notice{
+	w.Publish(Notice{
 		Source: "aws." + sourceName(e.Source), DetailType: "AWS API Call via CloudTrail", Account: e.Account, Detail: map[string]string{"#": string(detail)},
 	})
 }
@@ -261,7 +261,7 @@ func watchLeadership(w *Writer, id GroupID, old, now *leadership) {
 	if now == nil || old != nil && old.Node == now.Node {
 		return
 	}
-	w.tell(Notice{
+	w.Publish(Notice{
 		Source: "hive.cluster", DetailType: "Hive Leadership Change",
 		Detail: map[string]string{"group": string(id), "node_id": string(now.Node), "term#": number(now.Term)},
 	})

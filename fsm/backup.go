@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // Copy is a consistent read of the state, for a backup. The state goes on changing meanwhile. Pages of the state file are not used again
@@ -21,7 +22,7 @@ func (m *Machine) Copy() (*Copy, error) {
 	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	tx, err := m.begin()
+	tx, _, err := m.begin()
 	if err != nil {
 		return nil, fmt.Errorf("begin a copy of the state: %w", err)
 	}
@@ -58,6 +59,8 @@ type BackupPlan struct {
 	Suspended bool `cbor:"11,keyasint,omitempty"`
 	// Used has the directories that the cluster has claimed. If one is empty later, its share is not mounted.
 	Used []string `cbor:"12,keyasint,omitempty"`
+	// Untested is set from a change of Recipient until its private key has opened a backup.
+	Untested bool `cbor:"13,keyasint,omitempty"`
 }
 
 // ParseBlobID is the inverse of BlobID.String.
@@ -127,18 +130,18 @@ func (c *Refound) Check(v *View) error {
 // Record removes the members and tokens of the old cluster. The places for objects keep the names of the old nodes until new ones take them.
 func (c *Refound) Record(w *Writer) {
 	cluster, _ := TheCluster(&w.View)
-	for _, id := range keysOf(&w.View, Members) {
+	for _, id := range KeysOf(&w.View, Members) {
 		dropMember(w, id)
 	}
-	for _, id := range keysOf(&w.View, HostLeases) {
+	for _, id := range KeysOf(&w.View, HostLeases) {
 		if x, _ := HostLeases.Get(&w.View, id); x.Terms != nil { // no guest of the old cluster is taken over
 			HostLeases.Delete(w, id)
 		}
 	}
-	for _, id := range keysOf(&w.View, Tokens) {
+	for _, id := range KeysOf(&w.View, Tokens) {
 		Tokens.Delete(w, id)
 	}
-	for _, kind := range keysOf(&w.View, KeyRotations) {
+	for _, kind := range KeysOf(&w.View, KeyRotations) {
 		if kind != KeySeal { // the new cluster has new keys, but for those that its records are sealed with
 			KeyRotations.Delete(w, kind)
 		}
@@ -151,21 +154,20 @@ func (c *Refound) Record(w *Writer) {
 	Tokens.Put(w, c.Token.ID, c.Token)
 	for _, g := range IndexDirectory(&w.View) {
 		continueOn(w, g.ID(), c.Member.ID)
-		if g.Parent != "" { // a point in time can be at different steps of a split in different groups
-			IndexRepairs.Put(w, theCluster, IndexRepair{Step: RepairSpans})
-		}
 	}
-	for _, id := range keysOf(&w.View, Instances) {
+	// A point in time can be at different steps of a split or a merge in different groups.
+	if slices.ContainsFunc(IndexHistory(&w.View), func(g IndexGroup) bool { return g.Parent != "" }) {
+		IndexRepairs.Put(w, theCluster, IndexRepair{Step: RepairSpans})
+	}
+	for _, id := range KeysOf(&w.View, Instances) {
 		c.rehome(w, id)
 	}
-	for _, key := range keysOf(&w.View, DBInstances) {
-		// RDS would start a new guest at once, before the volume's data is back.
-		if x, _ := DBInstances.Get(&w.View, key); x.Status != DBStopped && x.Status != DBDeleting {
-			x.Status = DBStopping
-			DBInstances.Put(w, key, x)
+	for _, m := range modules {
+		if m.Restored != nil {
+			m.Restored(w)
 		}
 	}
-	for _, id := range keysOf(&w.View, Volumes) {
+	for _, id := range KeysOf(&w.View, Volumes) {
 		x, _ := Volumes.Get(&w.View, id)
 		// The logs are lost. So the volume is one like a new clone, of its content at the last checkpoint.
 		x.Map.Seq, x.Replicas, x.Owner, x.Dirty, x.Move = 0, []NodeID{c.Member.ID}, "", false, nil
@@ -191,8 +193,8 @@ func (c *Refound) rehome(w *Writer, id InstanceID) {
 	Instances.Put(w, id, i)
 }
 
-// keysOf lists the keys of a table, because a table must not change while it is scanned.
-func keysOf[K ~string, V any](v *View, t *Table[K, V]) (out []K) {
+// KeysOf lists the keys of a table, because a table must not change while it is scanned.
+func KeysOf[K ~string, V any](v *View, t *Table[K, V]) (out []K) {
 	for key := range t.Scan(v, "") {
 		out = append(out, key)
 	}

@@ -21,8 +21,8 @@ var (
 	BalancerPlacements = NewTable(Schema[InterfaceID, BalancerPlacement]{
 		Name: "balancer-placement",
 		Indexes: []TableIndex[BalancerPlacement]{
-			{ByVPC, func(x *BalancerPlacement) []string { return under(x.VPC) }},
-			{ByNode, func(x *BalancerPlacement) []string { return under(x.Node) }},
+			{ByVPC, func(x *BalancerPlacement) []string { return Under(x.VPC) }},
+			{ByNode, func(x *BalancerPlacement) []string { return Under(x.Node) }},
 		},
 	})
 	// LostHosts is maintained only while the cluster has load balancers.

@@ -13,7 +13,7 @@ type BucketPolicy struct {
 var BucketPolicies = NewTable(Schema[BucketName, BucketPolicy]{Name: "bucket-policy", Watch: watchBucketPolicy})
 
 // Now returns Text with the present names of the users and roles in it: see Role.TrustNow.
-func (p BucketPolicy) Now(v *View) string { return calledNow(v, p.Text, p.Trusted) }
+func (p BucketPolicy) Now(v *View) string { return WithCurrentNames(v, p.Text, p.Trusted) }
 
 // PublicAccessBlock holds the restrictions on public access to a bucket.
 type PublicAccessBlock struct {

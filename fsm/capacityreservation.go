@@ -45,7 +45,7 @@ var CapacityReservations = NewTable(Schema[CapacityReservationID, CapacityReserv
 		Type: "capacity-reservation", Prefix: "cr", Service: "ec2", Trail: "AWS::EC2::CapacityReservation", Quota: "capacity-reservations", Limit: 1_000,
 		Event: "Capacity Reservation",
 	},
-	Indexes: []TableIndex[CapacityReservation]{{ByState, func(x *CapacityReservation) []string { return under(x.State) }}},
+	Indexes: []TableIndex[CapacityReservation]{{ByState, func(x *CapacityReservation) []string { return Under(x.State) }}},
 })
 
 func watchReservation(w *Writer, _ CapacityReservationID, old, now *CapacityReservation) {

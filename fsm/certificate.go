@@ -113,7 +113,7 @@ func tellCertificate(w *Writer, _ CertificateID, old, now *Certificate) {
 	if len(now.Names) > 0 {
 		n.Detail["CommonName"] = now.Names[0]
 	}
-	w.tell(n)
+	w.Publish(n)
 }
 
 // TLSCertificate is what a listener needs of an ACM certificate or an IAM server certificate. Chain and the opened key

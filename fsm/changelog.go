@@ -31,7 +31,7 @@ func (c Change) Under(index IndexName) (out []string) {
 }
 
 // Of tells whether the change is one of a table.
-func (c Change) Of(t AnyTable) bool { return c.Table == t.name() }
+func (c Change) Of(t AnyTable) bool { return c.Table == t.String() }
 
 // changeLog has the last changes of the state, in the order of the log's entries. It is only in memory.
 type changeLog struct {

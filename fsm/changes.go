@@ -10,7 +10,6 @@ var (
 	AccountTable  AnyTable = accounts
 	ClusterTable  AnyTable = clusters
 	NoticeTable   AnyTable = notices
-	BacklogTable  AnyTable = backlogs
 	AuditTable    AnyTable = auditEvents
 	OpenCallTable AnyTable = openCalls
 	// PlacementTables decide which nodes have which shards.
@@ -36,7 +35,7 @@ func (m *Machine) Changed(tables ...AnyTable) <-chan struct{} {
 func (c *changes) next(tables ...AnyTable) <-chan struct{} {
 	names := make([]string, len(tables))
 	for i, t := range tables {
-		names[i] = t.name()
+		names[i] = t.String()
 	}
 	key := strings.Join(names, "\n")
 	w, ok := c.waits[key]

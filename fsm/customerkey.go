@@ -90,7 +90,7 @@ func (x CustomerKey) Symmetric() bool { return x.Spec == "" }
 func (x CustomerKey) PendingImport() bool { return x.External && len(x.Versions) == 0 }
 
 // PolicyNow returns Policy with the present names of the users and roles in it: see Role.TrustNow.
-func (x CustomerKey) PolicyNow(v *View) string { return calledNow(v, x.Policy, x.Trusted) }
+func (x CustomerKey) PolicyNow(v *View) string { return WithCurrentNames(v, x.Policy, x.Trusted) }
 
 // KeyAlias is a name of a customer key. The alias keeps its name when it is given to another key.
 type KeyAlias struct {
@@ -118,7 +118,7 @@ func KeyAliasKey(account AccountID, name string) string { return Key(string(acco
 
 // AliasesOf returns the aliases of an account in the order of their names.
 func AliasesOf(v *View, account AccountID) []KeyAlias {
-	return records(KeyAliases.Scan(v, KeyAliasKey(account, "")))
+	return Collect(KeyAliases.Scan(v, KeyAliasKey(account, "")))
 }
 
 // ManagedAliasPrefix begins the aliases of the AWS managed key, which is the account's key ring.
@@ -208,6 +208,6 @@ func watchCustomerKey(w *Writer, id CustomerKeyID, old, now *CustomerKey) {
 	if old != nil && now != nil {
 		return
 	}
-	x := either(old, now)
-	w.tellChange("aws.kms", "Key", x.Account, "arn:aws:kms:"+regionMark+":"+string(x.Account)+":key/"+string(id), string(id), changeOf(old, now))
+	x := Either(old, now)
+	w.tellChange("aws.kms", "Key", x.Account, "arn:aws:kms:"+RegionMark+":"+string(x.Account)+":key/"+string(id), string(id), changeOf(old, now))
 }

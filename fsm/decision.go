@@ -54,13 +54,13 @@ var decided = func() map[string]*rawTable {
 		EndpointCertificates.raw, ACMEAccounts.raw, SSOProviders.raw, IdentitySigners.raw, DelegationSets.raw,
 		DNSHealthChecks.raw, AccountCAs.raw, CertificateOrders.raw, NotificationTargets.raw, ReplicationTargets.raw,
 		DeclinedNetworks.raw, AddressPools.raw, BGPPeers.raw, HostedZones.raw, RecordSets.raw, ZoneChanges.raw,
-		LaunchTemplateVersions.raw, ParameterVersions.raw, ImageAliases.raw, KeyRings.raw, EBSSettingsOf.raw,
+		LaunchTemplateVersions.raw, ImageAliases.raw, KeyRings.raw, EBSSettingsOf.raw,
 		EC2SettingsOf.raw, resourceTags.raw, BucketConfigs.raw, BucketAccesses.raw, KeyAliases.raw, KeyGrants.raw,
 		JobReports.raw, AccessPoints.raw, AccountBlocks.raw, InventoryRuns.raw, Placings.raw, ScrapeTokens.raw,
-		AlarmEvents.raw, ScalingMembers.raw, ScalingActivities.raw, ScalingParts.raw, TargetHealths.raw,
+		TargetHealths.raw,
 		BackupPlans.raw, PushedKeys.raw, clusters.raw, KeyRotations.raw, Tokens.raw, HostLeases.raw, VariablesOf.raw,
 		TPMs.raw, imageNames.raw, BalancerPlacements.raw, LostHosts.raw, IndexGroups.raw, IndexRepairs.raw,
-		SecretValues.raw, ScalingMessages.raw, LogPolicies.raw,
+		RetiredGroups.raw,
 	} {
 		out[t.name] = t
 	}
@@ -136,9 +136,9 @@ func (c *Decision) Check(v *View) error {
 			}
 			add(use{u.account, QuotaSnapshotGiB}, s.Size)
 		}
-		if x.Table == SecretValues.Name {
-			value := recordOf(SecretValues, x.Record)
-			add(use{value.Account, QuotaSecretKiB}, value.KiB)
+		if t.charge != nil {
+			account, quota, amount := t.charge(t.record(x.Record))
+			add(use{account, quota}, amount)
 		}
 	}
 	for _, u := range uses {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 // draft returns a decision that is based on the present state.
@@ -178,7 +180,7 @@ func TestQuotasOfNewResourcesWaitForTheUpgrade(t *testing.T) {
 	s := newEC2State(t)
 	s.must(&fsm.RaiseLevel{Level: 2})
 	s.must(&fsm.SetQuota{Account: ec2Account, Name: "route-tables", Limit: 1})
-	for _, name := range []string{"fleets", "vpn-gateways", "certificates", "secrets", "queues", fsm.QuotaALBs, fsm.QuotaSecretKiB, fsm.QuotaQueueMiB} {
+	for _, name := range []string{"fleets", "vpn-gateways", "certificates", "secrets", "queues", fsm.QuotaALBs, secretsfsm.QuotaSecretKiB, sqsfsm.QuotaQueueMiB} {
 		s.refused(&fsm.SetQuota{Account: ec2Account, Name: name, Limit: 1}, fsm.ErrInvalid)
 	}
 	s.must(&fsm.RaiseLevel{Level: 3})

@@ -30,5 +30,5 @@ func (x *DNSHealthCheck) Key() string { return Key(string(x.Account), x.ID) }
 // DNSHealthChecks has the health checks of all accounts, by account and id.
 var DNSHealthChecks = NewTable(Schema[string, DNSHealthCheck]{
 	Name:    "dns-health-check",
-	Indexes: []TableIndex[DNSHealthCheck]{{ByAccount, func(x *DNSHealthCheck) []string { return under(x.Account) }}},
+	Indexes: []TableIndex[DNSHealthCheck]{{ByAccount, func(x *DNSHealthCheck) []string { return Under(x.Account) }}},
 })

@@ -39,7 +39,7 @@ var Endpoints = NewTable(Schema[EndpointID, Endpoint]{
 		Type: "vpc-endpoint", Prefix: "vpce", Service: "ec2", Trail: "AWS::EC2::VPCEndpoint", Quota: "vpc-endpoints", Limit: 1_000,
 		Event: "VPC Endpoint", Needs: []string{"vpc", "security-group", "network-interface"},
 	},
-	Indexes: []TableIndex[Endpoint]{{ByVPC, func(x *Endpoint) []string { return under(x.VPC) }}},
+	Indexes: []TableIndex[Endpoint]{{ByVPC, func(x *Endpoint) []string { return Under(x.VPC) }}},
 })
 
 // APIDomain resolves to the AWS API in every VPC, and so does every name below it: ec2.aws.internal, BUCKET.s3.aws.internal.

@@ -99,8 +99,8 @@ type entities[V entityRecord] struct {
 // watchEntity counts the entities of a kind and publishes their changes as events.
 func watchEntity[V entityRecord](quota, what string) func(*Writer, entityKey, *V, *V) {
 	return func(w *Writer, _ entityKey, old, now *V) {
-		e := (*either(old, now)).Entity()
-		w.count(e.Account, quota, one(now)-one(old))
+		e := (*Either(old, now)).Entity()
+		w.AddUsage(e.Account, quota, one(now)-one(old))
 		w.tellChange("aws.iam", "IAM "+what, e.Account, e.ARN(), string(e.ID), changeOf(old, now))
 	}
 }

@@ -46,14 +46,10 @@ func NewBlobs(entry []byte) (out []BlobRef, err error) {
 		for i := range c.Blobs {
 			add(&c.Blobs[i].New)
 		}
-	case *SendMessages:
-		for i := range c.Messages {
-			if b := c.Messages[i].Blob; b != nil {
-				add(&b.Ref)
-			}
+	case BlobKeeper:
+		for _, b := range c.NewBlobs() {
+			add(&b.Ref)
 		}
-	case *PutLogBatch:
-		add(&c.Blob.Ref)
 	case *RecordChunks:
 		for i := range c.Chunks {
 			add(&c.Chunks[i].Ref)

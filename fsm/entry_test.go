@@ -23,7 +23,7 @@ func TestEveryNewBlobIsFoundInTheLog(t *testing.T) {
 	}
 	var with []Kind
 	for kind, row := range kinds {
-		if row.Class == Index && hasBlob(reflect.TypeOf(row.New()), 0) {
+		if _, declared := row.New().(BlobKeeper); !declared && row.Class == Index && hasBlob(reflect.TypeOf(row.New()), 0) {
 			with = append(with, kind)
 		}
 	}
@@ -31,10 +31,10 @@ func TestEveryNewBlobIsFoundInTheLog(t *testing.T) {
 	// CompleteUpload moves the blobs of parts, and CommitRename those of another key.
 	want := []Kind{
 		KindOf(&PutObject{}), KindOf(&PutPart{}), KindOf(&CompleteUpload{}), KindOf(&ReplaceBlobs{}),
-		KindOf(&CommitRename{}), KindOf(&RecordChunks{}), KindOf(&SendMessages{}), KindOf(&PutLogBatch{}),
+		KindOf(&CommitRename{}), KindOf(&RecordChunks{}),
 	}
 	if !slices.Equal(with, want) {
-		t.Errorf("commands %v have blobs: NewBlobs must know them", with)
+		t.Errorf("commands %v have blobs: NewBlobs must know them, or they must implement BlobKeeper", with)
 	}
 }
 

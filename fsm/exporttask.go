@@ -21,5 +21,5 @@ type ExportTask struct {
 var ExportTasks = NewTable(Schema[string, ExportTask]{
 	Name: "export-task", Owner: func(x *ExportTask) AccountID { return x.Account },
 	Is:      Resource{Type: "export-image-task", Prefix: "export", Service: "ec2"},
-	Indexes: []TableIndex[ExportTask]{{ByState, func(x *ExportTask) []string { return under(x.Status) }}},
+	Indexes: []TableIndex[ExportTask]{{ByState, func(x *ExportTask) []string { return Under(x.Status) }}},
 })

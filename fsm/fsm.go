@@ -9,7 +9,10 @@
 // released version read them from there.
 package fsm
 
-import "strings"
+import (
+	"encoding/binary"
+	"strings"
+)
 
 // Names have their own types, so that the compiler notices when two are swapped.
 type (
@@ -58,3 +61,6 @@ func (m *Meta) setRev(rev uint64) { m.Rev = rev }
 
 // Key joins the parts of a composite key with zero bytes. No part may contain one.
 func Key(parts ...string) string { return strings.Join(parts, "\x00") }
+
+// KeyNumber returns a number as a part of a key that sorts by it.
+func KeyNumber(n uint64) string { return string(binary.BigEndian.AppendUint64(nil, n)) }

@@ -19,7 +19,7 @@ var InternetGateways = NewTable(Schema[InternetGatewayID, InternetGateway]{
 		Type: "internet-gateway", Prefix: "igw", Service: "ec2", Trail: "AWS::EC2::InternetGateway", Quota: "internet-gateways", Limit: 100,
 		Event: "Internet Gateway", Needs: []string{"vpc"},
 	},
-	Indexes: []TableIndex[InternetGateway]{{ByVPC, func(x *InternetGateway) []string { return under(x.VPC) }}},
+	Indexes: []TableIndex[InternetGateway]{{ByVPC, func(x *InternetGateway) []string { return Under(x.VPC) }}},
 })
 
 // EgressGatewayID is "eigw-…".
@@ -40,7 +40,7 @@ var EgressGateways = NewTable(Schema[EgressGatewayID, EgressGateway]{
 		Type: "egress-only-internet-gateway", Prefix: "eigw", Service: "ec2", Trail: "AWS::EC2::EgressOnlyInternetGateway",
 		Quota: "egress-only-internet-gateways", Limit: 100, Event: "Egress-Only Internet Gateway", Needs: []string{"vpc"},
 	},
-	Indexes: []TableIndex[EgressGateway]{{ByVPC, func(x *EgressGateway) []string { return under(x.VPC) }}},
+	Indexes: []TableIndex[EgressGateway]{{ByVPC, func(x *EgressGateway) []string { return Under(x.VPC) }}},
 })
 
 // VPNGatewayID is "vgw-…".
@@ -63,5 +63,5 @@ var VPNGateways = NewTable(Schema[VPNGatewayID, VPNGateway]{
 		Type: "vpn-gateway", Prefix: "vgw", Service: "ec2", Trail: "AWS::EC2::VPNGateway",
 		Quota: "vpn-gateways", Limit: 100, Event: "Virtual Private Gateway", Needs: []string{"vpc"},
 	},
-	Indexes: []TableIndex[VPNGateway]{{ByVPC, func(x *VPNGateway) []string { return under(x.VPC) }}},
+	Indexes: []TableIndex[VPNGateway]{{ByVPC, func(x *VPNGateway) []string { return Under(x.VPC) }}},
 })

@@ -31,7 +31,6 @@ var goldenExamples = slices.Concat(
 	eventGolden,
 	notifyGolden,
 	recycleGolden,
-	messageGolden,
 )
 
 func goldenPath(k Kind) string { return filepath.Join("testdata", "golden", fmt.Sprintf("%d.hex", k)) }
@@ -86,7 +85,8 @@ func TestGoldenExampleForEveryKindExactlyOnceAndComplete(t *testing.T) {
 		}
 	}
 	for _, k := range KnownKinds() {
-		if !seen[k] {
+		inModule, err := filepath.Glob(fmt.Sprintf("../service/*/*fsm/testdata/%d.hex", k))
+		if err != nil || !seen[k] && inModule == nil {
 			t.Errorf("kind %d has no example: add one to its room's *_golden_test.go", k)
 		}
 	}

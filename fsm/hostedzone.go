@@ -81,7 +81,7 @@ type ZoneChange struct {
 var (
 	HostedZones = NewTable(Schema[string, HostedZone]{
 		Name:    "hosted-zone",
-		Indexes: []TableIndex[HostedZone]{{ByVPC, func(z *HostedZone) []string { return under(z.VPCs...) }}},
+		Indexes: []TableIndex[HostedZone]{{ByVPC, func(z *HostedZone) []string { return Under(z.VPCs...) }}},
 	})
 	DelegationSets = NewTable(Schema[string, DelegationSet]{Name: "delegation-set"})
 	RecordSets     = NewTable(Schema[string, RecordSet]{Name: "record-set"})

@@ -65,7 +65,7 @@ func watchPair[V any](what string) func(*Writer, pairKey, *V, *V) {
 		if !ok {
 			return // the whole account is being deleted
 		}
-		w.tell(Notice{
+		w.Publish(Notice{
 			Source: "aws.iam", DetailType: "Hive IAM " + what + " Change", Account: owner.Account, Resources: []string{owner.ARN()},
 			Detail: map[string]string{"id": part[1], "name": part[2], "change": changeOf(old, now)},
 		})

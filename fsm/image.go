@@ -56,7 +56,7 @@ type Image struct {
 const LaunchedByAll = "all"
 
 func launchers(x *Image) []string {
-	out := append(under(x.Users...), string(x.Account))
+	out := append(Under(x.Users...), string(x.Account))
 	if x.Public {
 		out = append(out, LaunchedByAll)
 	}
@@ -140,7 +140,7 @@ var (
 	ImportTasks = NewTable(Schema[string, ImportTask]{
 		Name: "import-task", Owner: func(x *ImportTask) AccountID { return x.Account },
 		Is:      Resource{Type: "import-task", Prefix: "import", Service: "ec2"},
-		Indexes: []TableIndex[ImportTask]{{ByState, func(x *ImportTask) []string { return under(x.Status) }}},
+		Indexes: []TableIndex[ImportTask]{{ByState, func(x *ImportTask) []string { return Under(x.Status) }}},
 	})
 
 	imageNames = NewTable(Schema[string, ImageID]{Name: "image-name"}) // account, zero byte, name

@@ -50,3 +50,20 @@ func PublishParameters(d *Draft, image ImageID, parameters []PublicParameter, no
 		}
 	}
 }
+
+// ImageAlias is a public parameter, such as /aws/service/ami-amazon-linux-latest/…: the operator's choice which image of the cluster every
+// account finds under Amazon's name.
+type ImageAlias struct {
+	Meta
+	Name     string  `cbor:"1,keyasint"`
+	Image    ImageID `cbor:"2,keyasint"`
+	Version  int64   `cbor:"3,keyasint"`           // grows with each change
+	Modified int64   `cbor:"4,keyasint"`           // Unix ms
+	Value    string  `cbor:"5,keyasint,omitempty"` // instead of Image: a text, such as an image's login user
+}
+
+// PublicPath begins the names of public parameters. No account can have a parameter there.
+const PublicPath = "/aws/"
+
+// ImageAliases has the public parameters. The key is the name.
+var ImageAliases = NewTable(Schema[string, ImageAlias]{Name: "image-alias"})

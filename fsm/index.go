@@ -66,8 +66,8 @@ type TableIndex[V any] struct {
 	Of func(*V) []string
 }
 
-// under converts ids to strings, for TableIndex.Of.
-func under[T ~string](ids ...T) []string {
+// Under converts ids to strings, for TableIndex.Of.
+func Under[T ~string](ids ...T) []string {
 	out := make([]string, len(ids))
 	for i, id := range ids {
 		out[i] = string(id)
@@ -91,8 +91,8 @@ func (t *rawTable) addImpliedIndexes() {
 	}
 }
 
-func (t *rawTable) underOwner(record any) []string { return under(t.owner(record)) }
-func (t *rawTable) underID(record any) []string    { return under(t.id(record)) }
+func (t *rawTable) underOwner(record any) []string { return Under(t.owner(record)) }
+func (t *rawTable) underID(record any) []string    { return Under(t.id(record)) }
 
 // indexPrefix begins the name of each index's bucket. No table's name begins with it.
 const indexPrefix = "\x01"
@@ -244,17 +244,16 @@ var keyIndexes = []byte("indexes")
 
 const indexesSize = 4 + 8 + 4 + 8 + 8
 
-// indexBuckets are the sorted bucket names of this version's indexes.
-var indexBuckets = func() (names []string) {
+// indexBuckets are the sorted bucket names of this version's indexes. allIndexes identifies that set in the state file.
+var indexBuckets, allIndexes = listIndexes()
+
+func listIndexes() (names []string, sum uint32) {
 	for _, t := range indexedTables {
 		names = append(names, t.definitions()...)
 	}
 	slices.Sort(names)
-	return names
-}()
-
-// allIndexes identifies that set of indexes in the state file.
-var allIndexes = crc32.Checksum([]byte(strings.Join(indexBuckets, "\n")), castagnoli)
+	return names, crc32.Checksum([]byte(strings.Join(names, "\n")), castagnoli)
+}
 
 func (h *header) encodeIndexes() []byte {
 	out := make([]byte, 4, indexesSize)

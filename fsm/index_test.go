@@ -37,7 +37,7 @@ func checkSubnets(t testing.TB, m *Machine) (total int) {
 		want := map[string][]SubnetID{}
 		for id, x := range Subnets.Scan(v, "") {
 			total++
-			for _, value := range under(string(x.Account), string(x.VPC)) {
+			for _, value := range Under(string(x.Account), string(x.VPC)) {
 				want[value] = append(want[value], id)
 			}
 		}

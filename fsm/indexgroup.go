@@ -21,6 +21,27 @@ type IndexGroup struct {
 	Leader  NodeID   `cbor:"7,keyasint,omitempty"` // the node that should lead
 	// Founder is one of Nodes until they have bootstrapped the Raft group. Nothing is written there before.
 	Founder NodeID `cbor:"8,keyasint,omitempty"`
+
+	Retiring *Retirement `cbor:"9,keyasint,omitempty"`
+	// Inherits is a part of Span that the group may not have taken over yet.
+	Inherits *Merge `cbor:"10,keyasint,omitempty"`
+}
+
+// Retirement is an attempt to merge an empty group into the one below it.
+type Retirement struct {
+	Heir  GroupID   `cbor:"1,keyasint"`
+	Close CloseSpan `cbor:"2,keyasint"`
+	Last  uint64    `cbor:"3,keyasint"` // no entry of the group's log after this one matters to a backup
+}
+
+// RetiredGroups has the groups that have left the directory, as they were then.
+var RetiredGroups = NewTable(Schema[GroupID, IndexGroup]{Name: "retired-group"})
+
+// IndexHistory is IndexDirectory with the retired groups.
+func IndexHistory(v *View) []IndexGroup {
+	all := append(IndexDirectory(v), Collect(RetiredGroups.Scan(v, ""))...)
+	slices.SortFunc(all, func(a, b IndexGroup) int { return cmp.Compare(a.Number, b.Number) })
+	return all
 }
 
 // IndexGroupID returns the ID of the index group with a number.
@@ -40,7 +61,7 @@ func IndexDirectory(v *View) []IndexGroup {
 
 // IndexDirectoryOf is IndexDirectory for a node that knows the number of initial groups before it has the state.
 func IndexDirectoryOf(v *View, initial int) []IndexGroup {
-	all := records(IndexGroups.Scan(v, ""))
+	all := Collect(IndexGroups.Scan(v, ""))
 	for i := range max(initial, 1) {
 		if !IndexGroups.Has(v, IndexGroupID(i)) {
 			all = append(all, IndexGroup{Number: i, Keyspace: i})

@@ -64,6 +64,6 @@ var (
 			Type: "network-insights-analysis", Prefix: "nia", Service: "ec2", Trail: "AWS::EC2::NetworkInsightsAnalysis", Quota: "network-insights-analyses",
 			Limit: 1_000, Event: "Network Insights Analysis", Needs: []string{"network-insights-path"},
 		},
-		Indexes: []TableIndex[InsightsAnalysis]{{ByInsightsPath, func(x *InsightsAnalysis) []string { return under(x.Path) }}},
+		Indexes: []TableIndex[InsightsAnalysis]{{ByInsightsPath, func(x *InsightsAnalysis) []string { return Under(x.Path) }}},
 	})
 )

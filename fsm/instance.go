@@ -180,10 +180,10 @@ var (
 			Type: "instance", Prefix: "i", Service: "ec2", Trail: "AWS::EC2::Instance", Needs: []string{"network-interface", "volume", "placement-group"},
 		},
 		Indexes: []TableIndex[Instance]{
-			{ByNode, func(x *Instance) []string { return under(x.Node) }},
-			{ByState, func(x *Instance) []string { return under(x.State) }},
-			{ByAssociation, func(x *Instance) []string { return under(x.ProfileTie) }},
-			{ByPlacementGroup, func(x *Instance) []string { return under(x.PlacementGroup) }},
+			{ByNode, func(x *Instance) []string { return Under(x.Node) }},
+			{ByState, func(x *Instance) []string { return Under(x.State) }},
+			{ByAssociation, func(x *Instance) []string { return Under(x.ProfileTie) }},
+			{ByPlacementGroup, func(x *Instance) []string { return Under(x.PlacementGroup) }},
 		},
 	})
 	nodeUse = NewTable(Schema[NodeID, NodeUse]{Name: "node-use"})

@@ -17,17 +17,29 @@ type NewBlob struct {
 	Owed []Owed  `cbor:"2,keyasint,omitempty"`
 }
 
-func (b *NewBlob) keep(w *Writer, key string) {
+// BlobKeeper is a module's command that keeps blobs. The change log of backups saves them.
+type BlobKeeper interface {
+	Command
+	NewBlobs() []NewBlob
+}
+
+// Keep records the blob under the key of the record that it belongs to.
+func (b *NewBlob) Keep(w *Writer, key string) {
 	keyedBlobs.Put(w, key, KeyedBlob{b.Ref})
 	RecordOwed(w, b.Ref, b.Owed)
 }
 
-func (b *NewBlob) discard(w *Writer, now int64) {
+// Discard records the blob as garbage. now is in Unix ms.
+func (b *NewBlob) Discard(w *Writer, now int64) {
 	RecordOwed(w, b.Ref, b.Owed)
 	RecordGarbage(w, b.Ref, now)
 }
 
-func dropKeyedBlob(w *Writer, key string, now int64) {
+// KeyedBlobAt returns the blob with a key.
+func KeyedBlobAt(v *View, key string) (KeyedBlob, bool) { return keyedBlobs.Get(v, key) }
+
+// DropKeyedBlob turns the blob with a key into garbage, if there is one.
+func DropKeyedBlob(w *Writer, key string, now int64) {
 	if b, ok := keyedBlobs.Get(&w.View, key); ok {
 		keyedBlobs.Delete(w, key)
 		RecordGarbage(w, b.Ref, now)
@@ -38,6 +50,9 @@ func dropKeyedBlob(w *Writer, key string, now int64) {
 func KeyedBlobsFrom(v *View, start string) iter.Seq2[string, KeyedBlob] {
 	return keyedBlobs.From(v, start)
 }
+
+// KeyedBlobPosition returns the position in the index of the blob with a key.
+func KeyedBlobPosition(key string) ObjectID { return objectOf([]byte(key)) }
 
 // KeyedBlobOwner returns the ID of the resource that the blob with a key belongs to.
 func KeyedBlobOwner(key string) string {

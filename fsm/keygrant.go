@@ -54,17 +54,17 @@ func KeyGrantKey(key CustomerKeyID, id string) string { return Key(string(key), 
 
 // GrantsOfKey returns the grants of a key in the order of their ids.
 func GrantsOfKey(v *View, key CustomerKeyID) []KeyGrant {
-	return records(KeyGrants.Scan(v, KeyGrantKey(key, "")))
+	return Collect(KeyGrants.Scan(v, KeyGrantKey(key, "")))
 }
 
 // GrantsTo returns the grants of a key that have a grantee.
 func GrantsTo(v *View, key CustomerKeyID, grantee GrantPrincipal) []KeyGrant {
-	return records(KeyGrants.By(v, ByPrincipal, string(key)+"/"+string(grantee)))
+	return Collect(KeyGrants.By(v, ByPrincipal, string(key)+"/"+string(grantee)))
 }
 
 // GrantsRetirableBy returns the grants of an account that have a retiring principal.
 func GrantsRetirableBy(v *View, account AccountID, retiring GrantPrincipal) []KeyGrant {
-	return records(KeyGrants.By(v, ByPrincipal, string(account)+"/"+string(retiring)))
+	return Collect(KeyGrants.By(v, ByPrincipal, string(account)+"/"+string(retiring)))
 }
 
 // Token returns the grant token. It identifies the grant and carries no authority.

@@ -2,11 +2,13 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 )
 
-// kinds is the table of all commands. Each file declares the rows of its own commands. The numbers are in ranges:
+// kinds is the table of all commands, and kindOf has their numbers by Go type. Each file declares the rows of its own
+// commands. The numbers are in ranges:
 //
 //	1-99      cluster
 //	100-149   partitions
@@ -20,8 +22,8 @@ import (
 //	1100-1149 shards owed and garbage
 //	1150-1199 chunks of volumes
 //	1200-1249 spans
-//	1250-1299 messages of queues
-var kinds = kindTable(slices.Concat(
+//	1250-     modules: ten for each
+var kinds, kindOf = kindTable(slices.Concat(
 	clusterKinds, refoundKinds,
 	blobKinds,
 	partitionKinds,
@@ -52,32 +54,25 @@ var kinds = kindTable(slices.Concat(
 	eventKinds,
 	notifyKinds,
 	spanKinds,
-	messageKinds,
-	logKinds,
 ))
-
-// kindOf maps the Go type of each command to its number.
-var kindOf = func() map[reflect.Type]Kind {
-	out := make(map[reflect.Type]Kind, len(kinds))
-	for kind, row := range kinds {
-		out[reflect.TypeOf(row.New())] = kind
-	}
-	if len(out) != len(kinds) {
-		panic("fsm: a command stands under two numbers")
-	}
-	return out
-}()
 
 // KindOf returns the number of a command in the log, or 0 for a command that is not in the table.
 func KindOf(cmd Command) Kind { return kindOf[reflect.TypeOf(cmd)] }
 
-func kindTable(rows []KindEntry) map[Kind]KindEntry {
-	out := make(map[Kind]KindEntry, len(rows))
+func kindTable(rows []KindEntry) (map[Kind]KindEntry, map[reflect.Type]Kind) {
+	byNumber, byType := map[Kind]KindEntry{}, map[reflect.Type]Kind{}
 	for _, row := range rows {
-		if _, taken := out[row.Kind]; taken || row.Kind == 0 {
-			panic(fmt.Sprintf("fsm: kind %d stands twice, or is 0", row.Kind))
+		command := reflect.TypeOf(row.New())
+		if _, taken := byNumber[row.Kind]; taken || row.Kind == 0 || byType[command] != 0 {
+			panic(fmt.Sprintf("fsm: kind %d is 0 or taken, or its command has two numbers", row.Kind))
 		}
-		out[row.Kind] = row
+		byNumber[row.Kind], byType[command] = row, row.Kind
 	}
-	return out
+	return byNumber, byType
+}
+
+func addKinds(rows []KindEntry) {
+	if len(rows) > 0 {
+		kinds, kindOf = kindTable(slices.AppendSeq(slices.Clip(rows), maps.Values(kinds)))
+	}
 }

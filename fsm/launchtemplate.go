@@ -70,7 +70,7 @@ func dropVersions(w *Writer, id LaunchTemplateID, _, now *LaunchTemplate) {
 
 // VersionsOf returns the versions of a launch template in order of number.
 func VersionsOf(v *View, id LaunchTemplateID) []LaunchTemplateVersion {
-	return records(LaunchTemplateVersions.Scan(v, Key(string(id), "")))
+	return Collect(LaunchTemplateVersions.Scan(v, Key(string(id), "")))
 }
 
 // VersionOf returns one version of a launch template.

@@ -124,8 +124,8 @@ var (
 			Needs: []string{"subnet", "security-group", "network-interface", "elastic-ip", "trust-store"},
 		},
 		Indexes: []TableIndex[LoadBalancer]{
-			{ByVPC, func(x *LoadBalancer) []string { return under(x.VPC) }},
-			{ByName, func(x *LoadBalancer) []string { return under(strings.ToLower(x.dnsLabel())) }},
+			{ByVPC, func(x *LoadBalancer) []string { return Under(x.VPC) }},
+			{ByName, func(x *LoadBalancer) []string { return Under(strings.ToLower(x.dnsLabel())) }},
 		},
 		QuotaFor: func(x *LoadBalancer) string {
 			if x.Application {
@@ -141,11 +141,11 @@ var (
 			Type: "target-group", Prefix: "tg", Service: "elasticloadbalancing", Quota: "target-groups", Limit: 3_000, Trail: "AWS::ElasticLoadBalancingV2::TargetGroup",
 			Needs: []string{"vpc", "instance"},
 		},
-		Indexes: []TableIndex[TargetGroup]{{ByVPC, func(x *TargetGroup) []string { return under(x.VPC) }}},
+		Indexes: []TableIndex[TargetGroup]{{ByVPC, func(x *TargetGroup) []string { return Under(x.VPC) }}},
 	})
 	// TargetHealths has what nodes have found out about targets. The key is TargetHealthKey.
 	TargetHealths = NewTable(Schema[string, TargetHealth]{
-		Name: "target-health", Indexes: []TableIndex[TargetHealth]{{ByVPC, func(x *TargetHealth) []string { return under(x.VPC) }}},
+		Name: "target-health", Indexes: []TableIndex[TargetHealth]{{ByVPC, func(x *TargetHealth) []string { return Under(x.VPC) }}},
 	})
 )
 
@@ -264,7 +264,7 @@ func dropHealth(w *Writer, key string, _, now *TargetGroup) {
 			has[TargetHealthKey(key, t.ID, t.Port)] = true
 		}
 	}
-	for _, x := range records(TargetHealths.Scan(&w.View, Key(key, ""))) {
+	for _, x := range Collect(TargetHealths.Scan(&w.View, Key(key, ""))) {
 		if !has[x.Key()] {
 			TargetHealths.Delete(w, x.Key())
 		}

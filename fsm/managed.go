@@ -52,7 +52,7 @@ var policyVersions = NewTable(Schema[pairKey, PolicyVersion]{Name: "iam-policy-v
 
 func watchVersion(w *Writer, key pairKey, old, now *PolicyVersion) {
 	account, _, _ := strings.Cut(string(key), "\x00")
-	w.count(AccountID(account), VersionsInUse, one(now)-one(old))
+	w.AddUsage(AccountID(account), VersionsInUse, one(now)-one(old))
 }
 
 func keyOfVersion(account AccountID, policy EntityID, number int) pairKey {

@@ -31,8 +31,8 @@ func TestAValueIsKeptUntilItsTablesChange(t *testing.T) {
 		{"a failure", nil, broken, 1},
 		{"after a failure", nil, nil, 2},
 		{"nothing has changed", nil, nil, 2},
-		{"another table", map[string]bool{Volumes.name(): true}, nil, 2},
-		{"its table", map[string]bool{Members.name(): true}, nil, 3},
+		{"another table", map[string]bool{Volumes.String(): true}, nil, 2},
+		{"its table", map[string]bool{Members.String(): true}, nil, 3},
 		{"kept again", nil, nil, 3},
 	} {
 		if step.written != nil {

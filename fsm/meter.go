@@ -68,7 +68,7 @@ func (m meter) add(w *Writer, bucket BucketName, by int64) {
 	m.Bytes += by
 	meters.Put(w, bucket, m)
 	gate, _ := Gates.Get(&w.View, bucket)
-	w.count(gate.Owner, QuotaS3Bytes, by)
+	w.AddUsage(gate.Owner, QuotaS3Bytes, by)
 }
 
 // MeterBucket starts or continues the count of a bucket's bytes, or removes its meter. It is never refused.

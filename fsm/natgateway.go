@@ -38,15 +38,15 @@ var NATGateways = NewTable(Schema[NATGatewayID, NATGateway]{
 	Indexes: []TableIndex[NATGateway]{
 		{ByVPC, func(x *NATGateway) []string {
 			if x.Deleted != 0 {
-				return under("")
+				return Under("")
 			}
-			return under(x.VPC)
+			return Under(x.VPC)
 		}},
 		{BySubnet, func(x *NATGateway) []string {
 			if x.Deleted != 0 {
 				return nil
 			}
-			return under(x.Subnet)
+			return Under(x.Subnet)
 		}},
 	},
 })

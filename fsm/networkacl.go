@@ -58,7 +58,7 @@ var NetworkACLs = NewTable(Schema[NetworkACLID, NetworkACL]{
 		Event: "Network ACL", Needs: []string{"vpc"},
 	},
 	Indexes: []TableIndex[NetworkACL]{
-		{ByVPC, func(x *NetworkACL) []string { return under(x.VPC) }},
+		{ByVPC, func(x *NetworkACL) []string { return Under(x.VPC) }},
 		{BySubnet, func(x *NetworkACL) (out []string) {
 			for _, a := range x.Associations {
 				out = append(out, string(a.Subnet))

@@ -84,6 +84,8 @@ var objectGolden = []Command{
 		Records: []MovedRecord{{Table: "part", Key: []byte("u\x00\x01"), Record: []byte{0xa0}, Upload: "bucket\x00k\x00u"}},
 	},
 	&DropKeys{From: "bucket\x00a"},
+	&CloseSpan{Attempt: 1, Notice: 2},
+	&ExtendSpan{Merge: Merge{Span{"bucket\x00a", "bucket\x00z"}, 1, 2, true}, Floor: 2},
 	&ResetSpan{Span: Span{"bucket\x00a", "bucket\x00z"}, Seen: &Span{"bucket\x00a", "bucket\x00m"}},
 	&MeterBucket{Bucket: "bucket", Remove: true},
 	&ReviseImported{

@@ -93,6 +93,6 @@ func (w *Writer) tellFacts(id ObjectID, o *Object, n Notice, f objectFacts) {
 	if w.origin.Level >= shortNoticesLevel {
 		w.keep(n, &f)
 	} else {
-		w.tell(f.expand(Noticed{Index: w.index, Notice: n}).Notice)
+		w.Publish(f.expand(Noticed{Index: w.index, Notice: n}).Notice)
 	}
 }

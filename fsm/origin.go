@@ -53,7 +53,7 @@ func (w *Writer) openCall() {
 // OpenCalls returns the open calls of an account, or of all accounts for "": calls that have changed something and for
 // which RecordAudit has not yet recorded the complete event.
 func OpenCalls(v *View, account AccountID) []AuditEvent {
-	return records(openCalls.Scan(v, string(account)))
+	return Collect(openCalls.Scan(v, string(account)))
 }
 
 // CallIsOpen reports whether the call of an event is open.

@@ -110,8 +110,8 @@ func lastPlace(v *View) uint64 {
 	return 0
 }
 
-// tell adds a notice of the present command to the outbox.
-func (w *Writer) tell(n Notice) { w.keep(n, nil) }
+// Publish adds a notice of the present command to the outbox.
+func (w *Writer) Publish(n Notice) { w.keep(n, nil) }
 
 func (w *Writer) keep(n Notice, object *objectFacts) {
 	place := lastPlace(&w.View) + 1

@@ -100,9 +100,9 @@ var Peerings = NewTable(Schema[PeeringID, Peering]{
 			if x.State != PeeringActive {
 				return nil
 			}
-			return under(x.Requester.VPC, x.Accepter.VPC)
+			return Under(x.Requester.VPC, x.Accepter.VPC)
 		}},
-		{ByAccepter, func(x *Peering) []string { return under(x.Accepter.Account) }},
+		{ByAccepter, func(x *Peering) []string { return Under(x.Accepter.Account) }},
 	},
 })
 

@@ -34,8 +34,8 @@ var PublicAccessExclusions = NewTable(Schema[PublicAccessExclusionID, PublicAcce
 		Quota: "public-access-exclusions", Limit: 50, Needs: []string{"vpc", "subnet"},
 	},
 	Indexes: []TableIndex[PublicAccessExclusion]{
-		{ByVPC, func(x *PublicAccessExclusion) []string { return under(x.VPC) }},
-		{BySubnet, func(x *PublicAccessExclusion) []string { return under(x.Subnet) }},
+		{ByVPC, func(x *PublicAccessExclusion) []string { return Under(x.VPC) }},
+		{BySubnet, func(x *PublicAccessExclusion) []string { return Under(x.Subnet) }},
 	},
 })
 
@@ -45,7 +45,7 @@ func RestrictedSubnets(v *View, vpc VPC) map[SubnetID]PublicAccess {
 	if settings.PublicAccess == PublicAccessOpen {
 		return nil
 	}
-	exclusions := records(PublicAccessExclusions.By(v, ByVPC, string(vpc.ID)))
+	exclusions := Collect(PublicAccessExclusions.By(v, ByVPC, string(vpc.ID)))
 	out := map[SubnetID]PublicAccess{}
 	for id := range Subnets.By(v, ByVPC, string(vpc.ID)) {
 		access := settings.PublicAccess

@@ -36,26 +36,28 @@ type Quota struct {
 	Limit int64
 	Used  int64
 	Set   bool // the limit was set for this account; else it is the default
+
+	Size  bool // it measures resources, and does not count them
+	Level int  // of the first version that has it, unless it counts a kind of resource
 }
 
 // defaultQuotas are in the order in which they are listed. They are AWS's defaults, except that those of instances,
 // vCPUs and storage are generous: a private cloud does not ration hardware that its tenants have paid for.
 var defaultQuotas = append([]Quota{
-	{Name: QuotaInstances, Limit: 10_000}, {Name: QuotaVCPUs, Limit: 10_000},
-	{Name: QuotaVolumes, Limit: 10_000}, {Name: QuotaVolumeGiB, Limit: 512 << 10},
+	{Name: QuotaInstances, Limit: 10_000}, {Name: QuotaVCPUs, Limit: 10_000, Size: true},
+	{Name: QuotaVolumes, Limit: 10_000}, {Name: QuotaVolumeGiB, Limit: 512 << 10, Size: true},
 	{Name: QuotaSnapshots, Limit: 100_000}, {Name: QuotaImages, Limit: 50_000}, {Name: QuotaKeyPairs, Limit: 5_000},
 	{Name: QuotaBuckets, Limit: 10_000}, {Name: QuotaVPCs, Limit: 100}, {Name: QuotaSubnets, Limit: 5_000},
 	{Name: QuotaSecurityGroups, Limit: 2_500}, {Name: QuotaInterfaces, Limit: 20_000}, {Name: QuotaAddresses, Limit: 100},
 	{Name: QuotaUsers, Limit: MaxUsersPerAccount}, {Name: QuotaIAMGroups, Limit: 300}, {Name: QuotaRoles, Limit: 1_000},
 	{Name: QuotaInstanceProfiles, Limit: 1_000}, {Name: QuotaPolicies, Limit: 1_500},
-	{Name: QuotaSnapshotGiB, Limit: NoLimit}, {Name: QuotaS3Bytes, Limit: NoLimit}, {Name: QuotaALBs, Limit: 50},
-	{Name: QuotaSecretKiB, Limit: 256 << 10}, {Name: QuotaQueueMiB, Limit: 10 << 10},
-	{Name: QuotaLogMiB, Limit: 100 << 10},
-}, declaredQuotas()...)
+	{Name: QuotaSnapshotGiB, Limit: NoLimit, Level: 3}, {Name: QuotaS3Bytes, Limit: NoLimit, Level: 3},
+	{Name: QuotaALBs, Limit: 50, Level: 3},
+}, declaredQuotas(resources...)...)
 
 // declaredQuotas returns the quotas whose default is part of a kind of resource.
-func declaredQuotas() (out []Quota) {
-	for _, t := range resources {
+func declaredQuotas(tables ...*rawTable) (out []Quota) {
+	for _, t := range tables {
 		if r := t.is; r.Limit > 0 {
 			out = append(out, Quota{Name: r.Quota, Limit: r.Limit})
 		}
@@ -91,7 +93,7 @@ func QuotaOf(v *View, account AccountID, name string) int64 {
 	if q, ok := quotas.Get(v, Key(string(account), name)); ok {
 		return q.Limit
 	}
-	if account == DatabaseAccount && LevelReached(v, 3) { // the tenants' quotas limit it
+	if m := ManagerOf(account); m != nil && !m.Managed.AwaitsLevel(v) { // the tenants' quotas limit it
 		return NoLimit
 	}
 	q, _ := defaultQuota(name)
@@ -126,8 +128,8 @@ func checkQuota(v *View, account AccountID, name string, more int64) error {
 	return nil
 }
 
-// count adds by to the use of a quota. by is negative when something was removed.
-func (w *Writer) count(account AccountID, name string, by int64) {
+// AddUsage adds by to the use of a quota. by is negative when something was removed.
+func (w *Writer) AddUsage(account AccountID, name string, by int64) {
 	if by == 0 {
 		return
 	}
@@ -148,8 +150,8 @@ func one[V any](record *V) int64 {
 	return 1
 }
 
-// either returns the new record, or the old one if the record was removed.
-func either[V any](old, now *V) *V {
+// Either returns the new record, or the old one if the record was removed.
+func Either[V any](old, now *V) *V {
 	if now != nil {
 		return now
 	}
@@ -169,12 +171,13 @@ func (c *SetQuota) Check(v *View) error {
 	if !accounts.Has(v, c.Account) {
 		return Refuse(ErrNotFound, "account", string(c.Account))
 	}
-	_, known := defaultQuota(c.Name)
-	if IsStorageQuota(c.Name) || slices.Contains([]string{QuotaALBs, QuotaSecretKiB, QuotaQueueMiB, QuotaLogMiB}, c.Name) {
-		known = LevelReached(v, 3) // older members refuse it
+	q, known := defaultQuota(c.Name)
+	if _, ok := bucketOfQuota(c.Name); ok {
+		q, known = defaultQuota(QuotaS3Bytes)
 	}
+	known = known && LevelReached(v, q.Level) // older members refuse it
 	for _, t := range resources {
-		if t.is.Quota == c.Name && !LevelReached(v, 3) && !tableKnownAt(2, t.name) {
+		if t.is.Quota == c.Name && tableAwaitsLevel(v, t.name) {
 			known = false
 		}
 	}
@@ -218,10 +221,17 @@ func holds(v *View, account AccountID, entities bool) []string {
 		if !entities && slices.Contains(entityQuotas, name) {
 			continue
 		}
-		size := name == QuotaVolumeGiB || name == QuotaVCPUs || name == QuotaSecretKiB
-		if _, counts := defaultQuota(name); counts && !size && u.Count > given[name] {
+		if q, counts := defaultQuota(name); counts && !q.Size && u.Count > given[name] {
 			out = append(out, number(u.Count-given[name])+" "+name)
 		}
 	}
 	return out
+}
+
+// Reserve checks a quota that Decision.Check does not know the decision to use.
+func (d *Draft) Reserve(account AccountID, quota string, more int64) error {
+	if more > 0 {
+		usages.Read(d, Key(string(account), quota))
+	}
+	return checkQuota(d.v, account, quota, more)
 }

@@ -10,16 +10,19 @@ import (
 // rawTable implements Table for all types of records. A record is an any that holds a *V, or nil if it is missing.
 // Schema describes the fields.
 type rawTable struct {
-	name      string
-	spanned   bool
-	is        Resource
-	indexes   []rawIndex // the declared ones, and those that owner and id imply
-	newRecord func() any
+	name           string
+	spanned        bool
+	keyedByAccount bool
+	is             Resource
+	indexes        []rawIndex // the declared ones, and those that owner and id imply
+	newRecord      func() any
 
 	watch      func(w *Writer, key string, old, now any)
 	watched    func(v *View, key string) bool
 	owner      func(record any) AccountID
 	quotaFor   func(record any) string
+	charge     func(record any) (AccountID, string, int64)
+	retire     func(record any) bool
 	given      func(record any) bool
 	inEveryVPC func(vpc *VPC, id string) any
 	guest      func(v *View, record any, who AccountID) bool

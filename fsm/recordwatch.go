@@ -10,7 +10,7 @@ const (
 // id of a record.
 func watchRecord[K ~string, V any](name string, what func(V) (AccountID, string, string)) func(*Writer, K, *V, *V) {
 	return func(w *Writer, _ K, old, now *V) {
-		account, arn, id := what(*either(old, now))
+		account, arn, id := what(*Either(old, now))
 		w.tellChange("aws.iam", "IAM "+name, account, arn, id, changeOf(old, now))
 	}
 }
@@ -19,7 +19,7 @@ func watchRecord[K ~string, V any](name string, what func(V) (AccountID, string,
 // the user and the record's own id.
 func watchOwned[K ~string, V any](name string, what func(V) (account AccountID, user EntityID, id string)) func(*Writer, K, *V, *V) {
 	return func(w *Writer, _ K, old, now *V) {
-		account, id, part := what(*either(old, now))
+		account, id, part := what(*Either(old, now))
 		arn := "arn:aws:iam::" + string(account) + ":root" // the user is deleted together with its account
 		if user, ok := UserByID(&w.View, account, id); ok {
 			arn = user.ARN()
@@ -34,9 +34,9 @@ func watchSettings(w *Writer, account AccountID, old, now *AccountSettings) {
 
 // watchMFA counts devices and publishes their changes, except for the use of a code.
 func watchMFA(w *Writer, _ mfaKey, old, now *MFADevice) {
-	d := either(old, now)
-	w.count(d.Account, MFADevicesThere, one(now)-one(old))
-	w.count(d.Account, MFADevicesInUse, one(enabled(now))-one(enabled(old)))
+	d := Either(old, now)
+	w.AddUsage(d.Account, MFADevicesThere, one(now)-one(old))
+	w.AddUsage(d.Account, MFADevicesInUse, one(enabled(now))-one(enabled(old)))
 	if old != nil && now != nil && old.User == now.User && (old.Step != now.Step || old.Skew != now.Skew) {
 		return
 	}

@@ -34,7 +34,7 @@ func (c *Recover) Record(w *Writer) {
 	if len(c.Heads) > 0 {
 		IndexRepairs.Put(w, theCluster, IndexRepair{Step: RepairSpans, Heads: c.Heads})
 	}
-	for _, id := range keysOf(&w.View, Volumes) {
+	for _, id := range KeysOf(&w.View, Volumes) {
 		x, _ := Volumes.Get(&w.View, id)
 		if c.salvage(&w.View, &x) {
 			Volumes.Put(w, id, x)

@@ -28,7 +28,7 @@ type Recycled struct {
 var RecycleBin = NewTable(Schema[string, Recycled]{
 	Name: "recycle-bin", Watch: countRecycled,
 	Indexes: []TableIndex[Recycled]{
-		{ByAccount, func(x *Recycled) []string { return under(x.Account) }},
+		{ByAccount, func(x *Recycled) []string { return Under(x.Account) }},
 		{ByHour, func(x *Recycled) []string { return []string{hourOf(x.Until)} }},
 	},
 })
@@ -56,9 +56,9 @@ func (x *Recycled) quota() string {
 
 // countRecycled has retained resources count towards their quotas. Otherwise an account could fill the disks by creating and deleting.
 func countRecycled(w *Writer, _ string, old, now *Recycled) {
-	x, more := either(old, now), one(now)-one(old)
-	w.count(x.Account, x.quota(), more)
-	w.count(x.Account, QuotaVolumeGiB, more*x.Size)
+	x, more := Either(old, now), one(now)-one(old)
+	w.AddUsage(x.Account, x.quota(), more)
+	w.AddUsage(x.Account, QuotaVolumeGiB, more*x.Size)
 }
 
 // retention returns the entry for a resource that is deleted at now (Unix ms), and whether a rule keeps it. Nothing is kept if now is 0.
@@ -170,7 +170,7 @@ func purge(w *Writer, id string) {
 
 // emptyRecycleBin removes all retained resources of an account.
 func emptyRecycleBin(w *Writer, account AccountID) {
-	for _, x := range records(RecycleBin.By(&w.View, ByAccount, string(account))) {
+	for _, x := range Collect(RecycleBin.By(&w.View, ByAccount, string(account))) {
 		purge(w, x.ID)
 	}
 }

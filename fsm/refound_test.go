@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 // TestARestoredClusterHasItsRecordsAndNoneOfItsNodes applies Refound to a cluster in which an instance runs.
@@ -14,8 +15,8 @@ func TestARestoredClusterHasItsRecordsAndNoneOfItsNodes(t *testing.T) {
 	if !before.Runs() {
 		t.Fatalf("%+v", before)
 	}
-	db := fsm.DBInstance{DBResource: fsm.DBResource{ID: "db-1", Account: ec2Account, Name: "shop"}, Status: "available"}
-	s.decide(func(d *fsm.Draft) { fsm.DBInstances.Save(d, db.Key(), db) })
+	db := rdsfsm.DBInstance{DBResource: rdsfsm.DBResource{ID: "db-1", Account: ec2Account, Name: "shop"}, Status: "available"}
+	s.decide(func(d *fsm.Draft) { rdsfsm.DBInstances.Save(d, db.Key(), db) })
 	s.must(&fsm.Recover{Era: 7, Settings: fsm.Settings{Epoch: 3}})
 	s.must(&fsm.Refound{Cluster: fsm.Cluster{ID: "c-2", TargetSize: 2, Created: 5}, Member: fsm.Member{ID: "n-new"}, Token: fsm.Token{ID: "new"}})
 	s.refused(&fsm.Refound{Cluster: fsm.Cluster{ID: "c-2"}}, fsm.ErrExists)
@@ -29,7 +30,7 @@ func TestARestoredClusterHasItsRecordsAndNoneOfItsNodes(t *testing.T) {
 		if fsm.Members.Count(v) != 1 || !fsm.Members.Has(v, "n-new") || fsm.Tokens.Count(v) != 1 || !fsm.Tokens.Has(v, "new") {
 			t.Error("members or tokens of the old cluster are left")
 		}
-		if x, _ := fsm.DBInstances.Get(v, db.Key()); x.Status != fsm.DBStopping {
+		if x, _ := rdsfsm.DBInstances.Get(v, db.Key()); x.Status != rdsfsm.DBStopping {
 			t.Errorf("the DB instance is %q", x.Status)
 		}
 		for _, x := range fsm.Volumes.Scan(v, "") {

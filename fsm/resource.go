@@ -24,6 +24,8 @@ type Resource struct {
 	Event string
 	// Needs are the types that this type depends on. They are deleted after it.
 	Needs []string
+	// Controlled says that only its service's controller removes a record, because something runs or is stored for it.
+	Controlled bool
 }
 
 // ownerOf returns the account that has the resource with that id, or "".
@@ -98,7 +100,7 @@ func (r Resource) arn(account AccountID, id string) string {
 	case r.Shared:
 		account = ""
 	}
-	return "arn:aws:" + r.Service + ":" + regionMark + ":" + string(account) + ":" + r.Type + "/" + id
+	return "arn:aws:" + r.Service + ":" + RegionMark + ":" + string(account) + ":" + r.Type + "/" + id
 }
 
 func (t *rawTable) quotaOf(x any) string {
@@ -128,7 +130,7 @@ func (t *rawTable) follow(w *Writer, key string, old, now any) {
 		return
 	}
 	if t.is.Quota != "" {
-		w.count(account, t.quotaOf(x), more)
+		w.AddUsage(account, t.quotaOf(x), more)
 	}
 	if t.is.Event != "" {
 		id := t.idOf(key, x)
@@ -216,4 +218,20 @@ func (t *rawTable) removeOf(d *Draft, account AccountID, most int) (n int) {
 		n++
 	}
 	return n
+}
+
+// RetireOf asks the controllers to delete all of an account's resources with Resource.Controlled, whatever protects
+// them. It returns how many still exist.
+func RetireOf(d *Draft, account AccountID) (left int) {
+	for _, t := range resources {
+		if !t.is.Controlled {
+			continue
+		}
+		for key, record := range t.decoded(t.by(d.v, ByAccount, string(account))) {
+			if left++; t.retire(record) {
+				t.save(d, key, record)
+			}
+		}
+	}
+	return left
 }

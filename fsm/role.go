@@ -34,9 +34,9 @@ type Trusted struct {
 // TrustNow returns the role's trust policy with the present ARNs of the users and roles in it. Deleted ones are
 // replaced by their ids, so that a later entity with the same name is not trusted. Source: "AWS JSON policy elements:
 // Principal".
-func (r Role) TrustNow(v *View) string { return calledNow(v, r.Trust, r.Trusted) }
+func (r Role) TrustNow(v *View) string { return WithCurrentNames(v, r.Trust, r.Trusted) }
 
-func calledNow(v *View, policy string, trusted []Trusted) string {
+func WithCurrentNames(v *View, policy string, trusted []Trusted) string {
 	if len(trusted) == 0 {
 		return policy
 	}

@@ -57,7 +57,7 @@ var RouteTables = NewTable(Schema[RouteTableID, RouteTable]{
 		Event: "Route Table", Needs: []string{"vpc"},
 	},
 	Indexes: []TableIndex[RouteTable]{
-		{ByVPC, func(x *RouteTable) []string { return under(x.VPC) }},
+		{ByVPC, func(x *RouteTable) []string { return Under(x.VPC) }},
 		{BySubnet, func(x *RouteTable) (out []string) {
 			for _, a := range x.Associations {
 				out = append(out, string(a.Subnet))

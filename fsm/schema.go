@@ -8,6 +8,8 @@ type Schema[K ~string, V any] struct {
 	// Spanned marks a table of an index group whose keys are an ObjectID, or start with one and a zero byte. Using a key
 	// outside of the group's span fails with ErrMoved, and Scan and From skip such keys. spannedTables lists these tables.
 	Spanned bool
+	// KeyedByAccount marks a module's table whose keys begin with an account. Its records are deleted with the account.
+	KeyedByAccount bool
 	// Watch is called after every change of a record, as a part of the same command. old is nil for a new record, and
 	// now is nil for a removed one. Watch counts quotas and records notices. It must not write to the table itself. It
 	// may be nil.
@@ -24,6 +26,11 @@ type Schema[K ~string, V any] struct {
 	Owner func(*V) AccountID
 	// QuotaFor returns the quota that a record counts against, if that is not always Is.Quota. It may be nil.
 	QuotaFor func(*V) string
+	// Charge returns how much of a quota of size a new record uses. A decision beyond that quota is refused, and Watch does
+	// the counting. It may be nil.
+	Charge func(*V) (account AccountID, quota string, amount int64)
+	// Retire asks the controller of a resource with Is.Controlled to delete it. It reports whether the record has changed.
+	Retire func(*V) bool
 	// Given reports whether Hive created the resource for the account by itself. Such resources do not prevent the
 	// deletion of the account. It may be nil.
 	Given func(*V) bool
@@ -39,6 +46,7 @@ type Schema[K ~string, V any] struct {
 // NewTable returns the table that s declares. It adapts each function of s to the untyped records of rawTable.
 func NewTable[K ~string, V any](s Schema[K, V]) *Table[K, V] {
 	raw := &rawTable{name: s.Name, spanned: s.Spanned, is: s.Is, newRecord: func() any { return new(V) }}
+	raw.keyedByAccount = s.KeyedByAccount
 	if s.Watch != nil {
 		raw.watch = func(w *Writer, key string, old, now any) {
 			before, _ := old.(*V)
@@ -54,6 +62,12 @@ func NewTable[K ~string, V any](s Schema[K, V]) *Table[K, V] {
 	}
 	if s.QuotaFor != nil {
 		raw.quotaFor = func(x any) string { return s.QuotaFor(x.(*V)) }
+	}
+	if s.Charge != nil {
+		raw.charge = func(x any) (AccountID, string, int64) { return s.Charge(x.(*V)) }
+	}
+	if s.Retire != nil {
+		raw.retire = func(x any) bool { return s.Retire(x.(*V)) }
 	}
 	if s.Given != nil {
 		raw.given = func(x any) bool { return s.Given(x.(*V)) }

@@ -33,15 +33,15 @@ type SealedValue struct {
 	Bucket  BucketName // set instead of Account for an object: the account is the owner of the bucket
 }
 
-// sealedTable is a table whose records have sealed values.
-type sealedTable struct {
+// SealedTable is a table whose records have sealed values.
+type SealedTable struct {
 	table  *rawTable
 	values func(key string, record any) []SealedValue
 }
 
-func (t sealedTable) name() string { return t.table.name }
+func (t SealedTable) name() string { return t.table.name }
 
-func (t sealedTable) sealedFrom(v *View, start string) iter.Seq2[string, SealedValue] {
+func (t SealedTable) sealedFrom(v *View, start string) iter.Seq2[string, SealedValue] {
 	return func(yield func(string, SealedValue) bool) {
 		for key, record := range t.table.decoded(t.table.scan(v, start, "")) {
 			for _, x := range t.values(key, record) {
@@ -53,7 +53,7 @@ func (t sealedTable) sealedFrom(v *View, start string) iter.Seq2[string, SealedV
 	}
 }
 
-func (t sealedTable) reseal(w *Writer, x Resealed) {
+func (t SealedTable) reseal(w *Writer, x Resealed) {
 	record, ok := t.table.load(&w.View, x.Key)
 	if !ok {
 		return
@@ -69,105 +69,91 @@ func (t sealedTable) reseal(w *Writer, x Resealed) {
 	}
 }
 
-func sealedIn[K ~string, V any](t *Table[K, V], values func(*V) []SealedValue) sealedTable {
-	return sealedTable{t.raw, func(_ string, x any) []SealedValue { return values(x.(*V)) }}
+// SealedIn declares the sealed values of a table, which a rotation of the seal key renews.
+func SealedIn[K ~string, V any](t *Table[K, V], values func(*V) []SealedValue) SealedTable {
+	return SealedTable{t.raw, func(_ string, x any) []SealedValue { return values(x.(*V)) }}
 }
 
-// sealedBy is sealedIn for values that need the key of their record.
-func sealedBy[K ~string, V any](t *Table[K, V], values func(K, *V) []SealedValue) sealedTable {
-	return sealedTable{t.raw, func(key string, x any) []SealedValue { return values(K(key), x.(*V)) }}
+// SealedBy is SealedIn for values that need the key of their record.
+func SealedBy[K ~string, V any](t *Table[K, V], values func(K, *V) []SealedValue) SealedTable {
+	return SealedTable{t.raw, func(key string, x any) []SealedValue { return values(K(key), x.(*V)) }}
 }
 
 // sealedTables are all such tables. No index group has any: the keys of objects are sealed with those of their accounts.
-var sealedTables = []sealedTable{
-	sealedIn(clusters, func(x *Cluster) []SealedValue {
+var sealedTables = []SealedTable{
+	SealedIn(clusters, func(x *Cluster) []SealedValue {
 		return []SealedValue{{Value: &x.CAKey, Context: SealedCAKey}, {Value: &x.SigningPrivate, Context: SealedSigningKey}, {Value: &x.GossipKey, Context: SealedGossipKey}}
 	}),
-	sealedIn(accessKeys, func(x *AccessKey) []SealedValue {
+	SealedIn(accessKeys, func(x *AccessKey) []SealedValue {
 		return []SealedValue{{Value: &x.Secret, Context: x.ID.SealContext()}}
 	}),
-	sealedIn(userCredentials, func(x *UserCredential) []SealedValue {
+	SealedIn(userCredentials, func(x *UserCredential) []SealedValue {
 		return []SealedValue{{Value: &x.Secret, Context: x.SealContext()}}
 	}),
-	sealedIn(loginProfiles, func(x *LoginProfile) []SealedValue {
+	SealedIn(loginProfiles, func(x *LoginProfile) []SealedValue {
 		out := []SealedValue{{Value: &x.Hash, Context: x.SealContext()}}
 		for i := range x.Previous {
 			out = append(out, SealedValue{Value: &x.Previous[i], Context: x.SealContext()})
 		}
 		return out
 	}),
-	sealedIn(mfaDevices, func(x *MFADevice) []SealedValue { return []SealedValue{{Value: &x.Seed, Context: x.SealContext()}} }),
-	sealedIn(serverCertificates, func(x *ServerCertificate) []SealedValue {
+	SealedIn(mfaDevices, func(x *MFADevice) []SealedValue { return []SealedValue{{Value: &x.Seed, Context: x.SealContext()}} }),
+	SealedIn(serverCertificates, func(x *ServerCertificate) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: x.SealContext()}}
 	}),
-	sealedIn(Certificates, func(x *Certificate) []SealedValue {
+	SealedIn(Certificates, func(x *Certificate) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: x.SealContext()}}
 	}),
-	sealedIn(AccountCAs, func(x *AccountCA) []SealedValue {
+	SealedIn(AccountCAs, func(x *AccountCA) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: x.SealContext()}}
 	}),
-	sealedIn(samlProviders, func(x *SAMLProvider) (out []SealedValue) {
+	SealedIn(samlProviders, func(x *SAMLProvider) (out []SealedValue) {
 		for i := range x.Keys {
 			out = append(out, SealedValue{Value: &x.Keys[i].Secret, Context: x.Keys[i].SealContext()})
 		}
 		return out
 	}),
-	sealedIn(tokenIssuers, func(x *TokenIssuer) (out []SealedValue) {
+	SealedIn(tokenIssuers, func(x *TokenIssuer) (out []SealedValue) {
 		for i := range x.Keys {
 			out = append(out, SealedValue{Value: &x.Keys[i].Secret, Context: x.Keys[i].SealContext()})
 		}
 		return out
 	}),
-	sealedIn(ParameterVersions, func(x *ParameterVersion) []SealedValue {
-		return []SealedValue{{Value: &x.Sealed, Context: x.SealContext()}}
-	}),
-	sealedBy(SecretValues, func(key string, x *SecretValue) []SealedValue {
-		return []SealedValue{{Value: &x.Sealed, Context: SecretValueContext(key)}}
-	}),
-	sealedIn(Subscriptions, func(x *Subscription) []SealedValue {
-		return []SealedValue{{Value: &x.Sealed, Context: x.SealContext()}}
-	}),
-	sealedIn(DBInstances, func(x *DBInstance) []SealedValue {
-		return []SealedValue{{Value: &x.Token, Context: x.TokenContext()}, {Value: &x.Verifier, Context: x.VerifierContext()}}
-	}),
-	sealedIn(DBBackups, func(x *DBBackup) []SealedValue {
-		return []SealedValue{{Value: &x.Passphrase, Context: x.SealContext()}}
-	}),
-	sealedIn(CustomerKeys, func(x *CustomerKey) (out []SealedValue) {
+	SealedIn(CustomerKeys, func(x *CustomerKey) (out []SealedValue) {
 		for i := range x.Versions {
 			out = append(out, SealedValue{Value: &x.Versions[i].Sealed, Context: CustomerKeyContext(x.ID, x.Versions[i].Number)})
 		}
 		return out
 	}),
-	sealedIn(ReplicationTargets, func(x *ReplicationTarget) []SealedValue {
+	SealedIn(ReplicationTargets, func(x *ReplicationTarget) []SealedValue {
 		return []SealedValue{{Value: &x.Secret, Context: x.SealContext()}}
 	}),
-	sealedIn(NotificationTargets, func(x *NotificationTarget) []SealedValue {
+	SealedIn(NotificationTargets, func(x *NotificationTarget) []SealedValue {
 		return []SealedValue{{Value: &x.URL, Context: x.SecretContext("url")}, {Value: &x.Token, Context: x.SecretContext("token")}}
 	}),
-	sealedIn(BGPPeers, func(x *BGPPeer) []SealedValue {
+	SealedIn(BGPPeers, func(x *BGPPeer) []SealedValue {
 		return []SealedValue{{Value: &x.Password, Context: x.PasswordContext()}}
 	}),
-	sealedIn(EndpointCertificates, func(x *EndpointCertificate) []SealedValue {
+	SealedIn(EndpointCertificates, func(x *EndpointCertificate) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: SealedEndpointKey}}
 	}),
-	sealedIn(ACMEAccounts, func(x *ACMEAccount) []SealedValue {
+	SealedIn(ACMEAccounts, func(x *ACMEAccount) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: SealedACMEKey}}
 	}),
-	sealedIn(IdentitySigners, func(x *IdentitySigner) []SealedValue {
+	SealedIn(IdentitySigners, func(x *IdentitySigner) []SealedValue {
 		return []SealedValue{{Value: &x.Key, Context: SealedIdentityKey}}
 	}),
-	sealedIn(SSOProviders, func(x *SSOProvider) []SealedValue {
+	SealedIn(SSOProviders, func(x *SSOProvider) []SealedValue {
 		return []SealedValue{{Value: &x.ClientSecret, Context: SealedSSOSecret}}
 	}),
-	sealedIn(ScrapeTokens, func(x *ScrapeToken) []SealedValue {
+	SealedIn(ScrapeTokens, func(x *ScrapeToken) []SealedValue {
 		return []SealedValue{{Value: &x.Token, Context: ScrapeTokenContext}}
 	}),
-	sealedIn(BackupPlans, func(x *BackupPlan) []SealedValue { return []SealedValue{{Value: &x.To.Secret, Context: BackupSecret}} }),
-	sealedBy(TPMs, func(id InstanceID, x *TPM) []SealedValue {
+	SealedIn(BackupPlans, func(x *BackupPlan) []SealedValue { return []SealedValue{{Value: &x.To.Secret, Context: BackupSecret}} }),
+	SealedBy(TPMs, func(id InstanceID, x *TPM) []SealedValue {
 		return []SealedValue{{Value: &x.State, Context: TPMContext(id)}}
 	}),
-	sealedBy(KeyRings, func(account AccountID, x *KeyRing) (out []SealedValue) {
+	SealedBy(KeyRings, func(account AccountID, x *KeyRing) (out []SealedValue) {
 		for i := range x.Versions {
 			out = append(out, SealedValue{Value: &x.Versions[i].Sealed, Context: AccountKeyContext(account, x.Versions[i].Number)})
 		}
@@ -176,19 +162,19 @@ var sealedTables = []sealedTable{
 }
 
 // dataKeyTables are the tables with data keys, of each class of groups.
-var dataKeyTables = map[Class][]sealedTable{
+var dataKeyTables = map[Class][]SealedTable{
 	Control: {
-		sealedIn(Volumes, func(x *Volume) []SealedValue {
+		SealedIn(Volumes, func(x *Volume) []SealedValue {
 			return []SealedValue{{Value: &x.Key, Context: VolumeKeyUse(x.Lineage), Account: x.Holder()}}
 		}),
-		sealedIn(Snapshots, func(x *Snapshot) []SealedValue {
+		SealedIn(Snapshots, func(x *Snapshot) []SealedValue {
 			return []SealedValue{{Value: &x.Key, Context: VolumeKeyUse(x.Lineage), Account: x.Holder()}}
 		}),
 	},
 	Index: {
-		sealedBy(Objects, func(id ObjectID, x *Object) []SealedValue { return x.Crypt.dataKey(id) }),
-		sealedBy(Versions, func(id VersionKey, x *Object) []SealedValue { return x.Crypt.dataKey(ObjectID(id)) }),
-		sealedBy(Uploads, func(id UploadKey, x *Upload) []SealedValue { return x.Crypt.dataKey(ObjectID(id)) }),
+		SealedBy(Objects, func(id ObjectID, x *Object) []SealedValue { return x.Crypt.dataKey(id) }),
+		SealedBy(Versions, func(id VersionKey, x *Object) []SealedValue { return x.Crypt.dataKey(ObjectID(id)) }),
+		SealedBy(Uploads, func(id UploadKey, x *Upload) []SealedValue { return x.Crypt.dataKey(ObjectID(id)) }),
 	},
 }
 
@@ -217,7 +203,7 @@ func DataKeysFrom(v *View, class Class, from SealedPlace, visit func(at SealedPl
 	sealedFrom(v, dataKeyTables[class], from, visit)
 }
 
-func sealedFrom(v *View, tables []sealedTable, from SealedPlace, visit func(at SealedPlace, x SealedValue) bool) {
+func sealedFrom(v *View, tables []SealedTable, from SealedPlace, visit func(at SealedPlace, x SealedValue) bool) {
 	for i := from.Table; i < len(tables); i++ {
 		for key, x := range tables[i].sealedFrom(v, from.Key) {
 			if !visit(SealedPlace{i, key}, x) {
@@ -269,13 +255,13 @@ func (c *ResealObjects) known() error      { return (*Reseal)(c).known() }
 func (c *ResealObjects) Check(*View) error { return nil }
 func (c *ResealObjects) Record(w *Writer)  { (*Reseal)(c).Record(w) }
 
-func sealedNamed(table string) (sealedTable, bool) {
+func sealedNamed(table string) (SealedTable, bool) {
 	for _, t := range slices.Concat(sealedTables, dataKeyTables[Control], dataKeyTables[Index]) {
 		if t.name() == table {
 			return t, true
 		}
 	}
-	return sealedTable{}, false
+	return SealedTable{}, false
 }
 
 // Check accepts every command, because Record only replaces what is still there.

@@ -36,10 +36,11 @@ func TestARotationOfTheSealKeyRenewsEverySealedField(t *testing.T) {
 	}
 	want := map[string]bool{}
 	files, err := filepath.Glob("*.go")
-	if err != nil {
+	ofModules, badPattern := filepath.Glob("../service/*/*fsm/*.go")
+	if err := errors.Join(err, badPattern); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range files {
+	for _, name := range append(files, ofModules...) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
@@ -141,7 +142,7 @@ func TestKeysAreNotRotatedBeforeAllNodesKnowHow(t *testing.T) {
 }
 
 // sealedFields names the fields that the table reports as sealed.
-func (t sealedTable) sealedFields() (fields []string) {
+func (t SealedTable) sealedFields() (fields []string) {
 	record, named := t.table.newRecord(), map[*[]byte]string{}
 	fillByName(reflect.ValueOf(record).Elem(), "")
 	nameBytes(reflect.ValueOf(record).Elem(), "", named)

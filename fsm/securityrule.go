@@ -33,9 +33,9 @@ var SecurityGroupRules = NewTable(Schema[SecurityGroupRuleID, SecurityGroupRule]
 		Needs: []string{"security-group"},
 	},
 	Indexes: []TableIndex[SecurityGroupRule]{
-		{BySecurityGroup, func(x *SecurityGroupRule) []string { return under(x.Group) }},
-		{ByPeer, func(x *SecurityGroupRule) []string { return under(x.Peer) }},
-		{ByPrefixList, func(x *SecurityGroupRule) []string { return under(x.PrefixList) }},
+		{BySecurityGroup, func(x *SecurityGroupRule) []string { return Under(x.Group) }},
+		{ByPeer, func(x *SecurityGroupRule) []string { return Under(x.Peer) }},
+		{ByPrefixList, func(x *SecurityGroupRule) []string { return Under(x.PrefixList) }},
 	},
 })
 

@@ -42,7 +42,7 @@ func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	tx, err := m.db.Begin(false)
+	tx, _, err := m.begin()
 	if err != nil {
 		return nil, fmt.Errorf("begin snapshot: %w", err)
 	}
@@ -74,15 +74,15 @@ func (s *snapshot) Release() {
 func (m *Machine) Digest() (index uint64, sum [32]byte, err error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	err = m.db.View(func(tx *bbolt.Tx) error {
-		index = headerOf(tx).applied
-		h := sha256.New()
-		if err := dump(h, tx, m.cfg.Class); err != nil {
-			return err
-		}
-		h.Sum(sum[:0])
-		return nil
-	})
+	tx, _, err := m.begin()
+	if err != nil {
+		return 0, sum, err
+	}
+	defer tx.Rollback() //nolint:errcheck // a read-only transaction has nothing to roll back
+	h := sha256.New()
+	if err = dump(h, tx, m.cfg.Class); err == nil {
+		index, sum = headerOf(tx).applied, [32]byte(h.Sum(nil))
+	}
 	m.report(err)
 	return index, sum, err
 }
@@ -167,7 +167,7 @@ func (m *Machine) Restore(r io.ReadCloser) (err error) {
 		return err
 	}
 	cfg := m.cfg
-	cfg.Path += ".restore"
+	cfg.Path += restoreSuffix
 	if err := os.Remove(cfg.Path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("restore: %w", err)
 	}

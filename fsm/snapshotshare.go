@@ -21,7 +21,7 @@ func (x Snapshot) IsPublic(v *View) bool {
 
 // sharers returns the values of ByLauncher for a snapshot, without its owner.
 func sharers(x *Snapshot) []string {
-	out := under(x.Users...)
+	out := Under(x.Users...)
 	if x.Public {
 		out = append(out, LaunchedByAll)
 	}

@@ -35,6 +35,12 @@ type OwnedSpan struct {
 	Offset uint64 `cbor:"3,keyasint,omitempty"`
 	// Inherited is the place of the source's last notice at the latest adoption.
 	Inherited uint64 `cbor:"4,keyasint,omitempty"`
+
+	// Attempt is that of the last CloseSpan. If it has succeeded, Closed and Empty are set.
+	Attempt uint64 `cbor:"5,keyasint,omitempty"`
+	Closed  bool   `cbor:"6,keyasint,omitempty"`
+	// Merged is the last merge that has extended the span.
+	Merged Merge `cbor:"7,keyasint,omitzero"`
 }
 
 const (

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"fmt"
-	"slices"
 )
 
 // These commands move keys from one index group to a new one: see index/DESIGN.md. Each names the bound of the span
@@ -14,6 +13,8 @@ var spanKinds = []KindEntry{
 	{1202, Index, func() Command { return new(AdoptKeys) }},
 	{1203, Index, func() Command { return new(DropKeys) }},
 	{1204, Index, func() Command { return new(ResetSpan) }},
+	{1205, Index, func() Command { return new(CloseSpan) }},
+	{1206, Index, func() Command { return new(ExtendSpan) }},
 }
 
 func errSpanChanged() error { return Errorf(ErrConflict, "span") }
@@ -86,7 +87,7 @@ type MovedBucket struct {
 
 func (c *AdoptKeys) known() error {
 	for i := range c.Records {
-		if table := c.Records[i].Table; !slices.Contains(movedTables, table) {
+		if table := c.Records[i].Table; !moves(table) {
 			return fmt.Errorf("table %s: %w", table, ErrUnknownKind)
 		}
 	}
@@ -232,7 +233,7 @@ func (c *ResetSpan) Check(v *View) error {
 
 func (c *ResetSpan) Record(w *Writer) {
 	o := w.OwnedSpan()
-	o.Span, o.Empty, o.Released = c.Span, false, false
+	o.Span, o.Empty, o.Released, o.Closed = c.Span, false, false, false
 	if c.End != "" {
 		for range spanRecords(&w.View, Span{Start: c.End}, spanPosition{}) {
 			o.Released = true

@@ -12,12 +12,15 @@ import (
 // spannedTables are the tables with Spanned set.
 var spannedTables = []string{
 	Objects.Name, Versions.Name, nullVersions.Name, Uploads.Name, RenameIntents.Name, RenameReceipts.Name,
-	keyedBlobs.Name, backlogs.Name, messages.Name, messageContents.Name, messageGroups.Name, messageSchedule.Name,
-	messageOnces.Name, logUsages.Name, logStreams.Name, logStreamOrder.Name, deletedLogStreams.Name, logBatches.Name,
+	keyedBlobs.Name,
 }
 
-// movedTables have the records that go with a key when it moves to another group.
-var movedTables = append([]string{DueReplicas.Name, Manifests.Name, Parts.Name, owedTable.Name}, spannedTables...)
+// attachedTables have the records that go with those of spannedTables when a key moves to another group.
+var attachedTables = []string{DueReplicas.Name, Manifests.Name, Parts.Name, owedTable.Name}
+
+func moves(table string) bool {
+	return slices.Contains(attachedTables, table) || slices.Contains(spannedTables, table)
+}
 
 // MovedRecord is a record on its way to another index group. It keeps its bytes, and so its revision.
 type MovedRecord struct {

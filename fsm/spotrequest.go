@@ -40,7 +40,7 @@ var SpotRequests = NewTable(Schema[SpotRequestID, SpotRequest]{
 		Type: "spot-instances-request", Prefix: "sir", Service: "ec2", Trail: "AWS::EC2::SpotInstanceRequest",
 		Quota: "spot-instance-requests", Limit: 20_000, Needs: []string{"instance"},
 	},
-	Indexes: []TableIndex[SpotRequest]{{ByState, func(x *SpotRequest) []string { return under(x.State) }}},
+	Indexes: []TableIndex[SpotRequest]{{ByState, func(x *SpotRequest) []string { return Under(x.State) }}},
 })
 
 // checkSpotRequests refuses requests that have changed since their Rev (ErrConflict), and new ones beyond the quota

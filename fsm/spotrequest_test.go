@@ -7,9 +7,6 @@ import (
 
 func TestTheBytesOfLaunchRequestsStay(t *testing.T) {
 	for want, x := range map[string]any{
-		"a501616102616203616304417b0501": LaunchConfiguration{
-			ID: "a", Account: "b", Name: "c", Definition: []byte("{"), Created: 1,
-		},
 		"ae01616102616203616304a101616405616506417b07f5080109020a030b040c61660d61670e6168": SpotRequest{
 			ID: "a", Account: "b", State: "c", Status: Reason{Code: "d"}, Instance: "e", Launch: []byte("{"),
 			Persistent: true, Created: 1, Changed: 2, ValidFrom: 3, ValidUntil: 4,

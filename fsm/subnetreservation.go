@@ -27,5 +27,5 @@ var SubnetReservations = NewTable(Schema[SubnetReservationID, SubnetReservation]
 		Type: "subnet-cidr-reservation", Prefix: "scr", Service: "ec2", Trail: "AWS::EC2::SubnetCidrReservation", Quota: "subnet-cidr-reservations",
 		Limit: 1_000, Event: "Subnet CIDR Reservation", Needs: []string{"subnet"},
 	},
-	Indexes: []TableIndex[SubnetReservation]{{BySubnet, func(x *SubnetReservation) []string { return under(x.Subnet) }}},
+	Indexes: []TableIndex[SubnetReservation]{{BySubnet, func(x *SubnetReservation) []string { return Under(x.Subnet) }}},
 })

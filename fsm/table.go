@@ -17,9 +17,16 @@ type Table[K ~string, V any] struct {
 }
 
 // AnyTable is a table with records of any type.
-type AnyTable interface{ name() string }
+type AnyTable interface {
+	String() string
+	Count(*View) int
+	untyped() *rawTable
+}
 
-func (t *Table[K, V]) name() string { return t.Name }
+// String returns the table's name.
+func (t *Table[K, V]) String() string { return t.Name }
+
+func (t *Table[K, V]) untyped() *rawTable { return t.raw }
 
 // Get returns the record under key, and whether there is one.
 func (t *Table[K, V]) Get(v *View, key K) (val V, ok bool) {

@@ -23,7 +23,7 @@ const MaxResourceTags = 50
 var resourceTags = NewTable(Schema[string, ResourceTags]{
 	Name: "resource-tags",
 	Indexes: []TableIndex[ResourceTags]{
-		{ByAccount, func(x *ResourceTags) []string { return under(x.Account) }},
+		{ByAccount, func(x *ResourceTags) []string { return Under(x.Account) }},
 		{ByResource, func(x *ResourceTags) []string { return []string{x.Resource} }},
 	},
 })

@@ -17,7 +17,7 @@ import (
 //
 // A node stops at a log entry that it cannot read. So a cluster has a level too (Cluster.Level), which rises when its members
 // have been upgraded, and until then nobody writes what an older member lacks.
-const Level = 3
+const Level = 4
 
 // ErrNewer is the refusal of a command that some members are too old for.
 var ErrNewer = errors.New("some nodes have an older version that cannot do this yet: upgrade them first (hive upgrade plan)")
@@ -173,6 +173,13 @@ func knownAt(level int, word string) bool {
 }
 
 func tableKnownAt(level int, table string) bool { return knownAt(level, "table "+table) }
+
+// tableAwaitsLevel reports whether some members lack a table.
+func tableAwaitsLevel(v *View, table string) bool {
+	c, ok := TheCluster(v)
+	level := max(c.Level, 2) // level 1 has no decisions
+	return ok && level < Level && !tableKnownAt(level, table)
+}
 
 // awaitsLevel reports whether an index belongs to a table that stays empty until the cluster's level rises.
 func awaitsLevel(v *View, table string, index IndexName) bool {

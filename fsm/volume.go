@@ -101,8 +101,8 @@ var (
 		},
 		Is: Resource{Type: "volume", Prefix: "vol", Service: "ec2", Trail: "AWS::EC2::Volume", Quota: QuotaVolumes},
 		Indexes: []TableIndex[Volume]{
-			{ByNode, func(x *Volume) []string { return under(append(slices.Clone(x.Replicas), x.Owner)...) }},
-			{ByLineage, func(x *Volume) []string { return under(x.Lineage) }},
+			{ByNode, func(x *Volume) []string { return Under(append(slices.Clone(x.Replicas), x.Owner)...) }},
+			{ByLineage, func(x *Volume) []string { return Under(x.Lineage) }},
 		},
 	})
 	Snapshots = NewTable(Schema[SnapshotID, Snapshot]{
@@ -112,9 +112,9 @@ var (
 			Type: "snapshot", Prefix: "snap", Service: "ec2", Trail: "AWS::EC2::Snapshot", Quota: QuotaSnapshots, Shared: true,
 		},
 		Indexes: []TableIndex[Snapshot]{
-			{ByVolume, func(x *Snapshot) []string { return under(x.Volume) }},
-			{ByLineage, func(x *Snapshot) []string { return under(x.Lineage) }},
-			{ByState, func(x *Snapshot) []string { return under(x.State) }},
+			{ByVolume, func(x *Snapshot) []string { return Under(x.Volume) }},
+			{ByLineage, func(x *Snapshot) []string { return Under(x.Lineage) }},
+			{ByState, func(x *Snapshot) []string { return Under(x.State) }},
 			{ByLauncher, sharers},
 		},
 	})

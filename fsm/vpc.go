@@ -173,7 +173,7 @@ var (
 			Type: "subnet", Prefix: "subnet", Service: "ec2", Trail: "AWS::EC2::Subnet", Quota: QuotaSubnets, Event: "Subnet",
 			Needs: []string{"vpc"},
 		},
-		Indexes: []TableIndex[Subnet]{{ByVPC, func(x *Subnet) []string { return under(x.VPC) }}, {ByState, subnetStates}},
+		Indexes: []TableIndex[Subnet]{{ByVPC, func(x *Subnet) []string { return Under(x.VPC) }}, {ByState, subnetStates}},
 	})
 	SecurityGroups = NewTable(Schema[SecurityGroupID, SecurityGroup]{
 		Name: "security-group", Owner: func(x *SecurityGroup) AccountID { return x.Account },
@@ -182,7 +182,7 @@ var (
 			Type: "security-group", Prefix: "sg", Service: "ec2", Trail: "AWS::EC2::SecurityGroup", Quota: QuotaSecurityGroups,
 			Event: "Security Group", Needs: []string{"vpc"},
 		},
-		Indexes: []TableIndex[SecurityGroup]{{ByVPC, func(x *SecurityGroup) []string { return under(x.VPC) }}},
+		Indexes: []TableIndex[SecurityGroup]{{ByVPC, func(x *SecurityGroup) []string { return Under(x.VPC) }}},
 	})
 	Interfaces = NewTable(Schema[InterfaceID, Interface]{
 		Name: "interface", Watch: watchInterface, Owner: func(x *Interface) AccountID { return x.Account },
@@ -191,10 +191,10 @@ var (
 			Event: "Network Interface", Needs: []string{"subnet", "security-group"},
 		},
 		Indexes: []TableIndex[Interface]{
-			{ByVPC, func(x *Interface) []string { return under(x.VPC) }},
-			{BySubnet, func(x *Interface) []string { return under(x.Subnet) }},
-			{ByInstance, func(x *Interface) []string { return under(x.Instance) }},
-			{BySecurityGroup, func(x *Interface) []string { return under(x.Groups...) }},
+			{ByVPC, func(x *Interface) []string { return Under(x.VPC) }},
+			{BySubnet, func(x *Interface) []string { return Under(x.Subnet) }},
+			{ByInstance, func(x *Interface) []string { return Under(x.Instance) }},
+			{BySecurityGroup, func(x *Interface) []string { return Under(x.Groups...) }},
 		},
 	})
 
@@ -222,7 +222,7 @@ func watchVPC(w *Writer, id VPCID, old, now *VPC) {
 		vpcNumbers.Delete(w, vniKey(old.VNI))
 		endPeerings(w, id)
 	}
-	switch x := either(old, now); {
+	switch x := Either(old, now); {
 	case old == nil && x.Default:
 		defaultVPCs.Put(w, x.Account, id)
 	case now == nil && x.Default:

@@ -9,14 +9,14 @@ import (
 // Sources, detail types and details are from "Amazon EC2 events", "EBS events" and "Amazon S3 events" in the
 // EventBridge documentation where AWS has an event. The others are Hive's own and have "Hive" in the detail type.
 
-const regionMark = "REGION" // placeholder for the region in Notice.Resources
+const RegionMark = "REGION" // placeholder for the region in Notice.Resources
 
-func ec2ARN(account AccountID, resource string) string {
-	return "arn:aws:ec2:" + regionMark + ":" + string(account) + ":" + resource
+func EC2ARN(account AccountID, resource string) string {
+	return "arn:aws:ec2:" + RegionMark + ":" + string(account) + ":" + resource
 }
 
 func watchInstance(w *Writer, id InstanceID, old, now *Instance) {
-	account := either(old, now).Account
+	account := Either(old, now).Account
 	there := func(i *Instance) (instances, vcpus int64) {
 		if i == nil || i.State == InstanceTerminated {
 			return 0, 0
@@ -28,15 +28,15 @@ func watchInstance(w *Writer, id InstanceID, old, now *Instance) {
 	}
 	i0, c0 := there(old)
 	i1, c1 := there(now)
-	w.count(account, QuotaInstances, i1-i0)
-	w.count(account, QuotaVCPUs, c1-c0)
+	w.AddUsage(account, QuotaInstances, i1-i0)
+	w.AddUsage(account, QuotaVCPUs, c1-c0)
 	if now == nil || old != nil && old.State == now.State {
 		return
 	}
 	updateSpotRequest(w, now)
-	w.tell(Notice{
+	w.Publish(Notice{
 		Source: "aws.ec2", DetailType: "EC2 Instance State-change Notification", Account: account,
-		Resources: []string{ec2ARN(account, "instance/"+string(id))},
+		Resources: []string{EC2ARN(account, "instance/"+string(id))},
 		Detail:    map[string]string{"instance-id": string(id), "state": now.State},
 	})
 }
@@ -76,7 +76,7 @@ func checkVolumeQuotas(v *View, volumes ...Volume) error {
 }
 
 func watchVolume(w *Writer, id VolumeID, old, now *Volume) {
-	x := either(old, now)
+	x := Either(old, now)
 	if x.Builder != "" || x.RecycledBy != "" {
 		return // a hidden volume has no events
 	}
@@ -87,11 +87,11 @@ func watchVolume(w *Writer, id VolumeID, old, now *Volume) {
 	if now != nil {
 		after = now.Size
 	}
-	w.count(x.Account, QuotaVolumeGiB, after-before)
+	w.AddUsage(x.Account, QuotaVolumeGiB, after-before)
 	if event := volumeEvent(old, now); event != "" {
-		w.tell(Notice{
+		w.Publish(Notice{
 			Source: "aws.ec2", DetailType: "EBS Volume Notification", Account: x.Account,
-			Resources: []string{ec2ARN(x.Account, "volume/"+string(id))},
+			Resources: []string{EC2ARN(x.Account, "volume/"+string(id))},
 			Detail:    map[string]string{"event": event, "result": volumeResults[event], "cause": "", "request-id": w.origin.Request},
 		})
 	}
@@ -132,7 +132,7 @@ func volumeEvent(old, now *Volume) string {
 }
 
 func watchSnapshot(w *Writer, id SnapshotID, old, now *Snapshot) {
-	s := either(old, now)
+	s := Either(old, now)
 	event, result := "createSnapshot", ""
 	if strings.HasPrefix(w.origin.Op, "Copy") || s.Recoded {
 		event = "copySnapshot"
@@ -149,18 +149,18 @@ func watchSnapshot(w *Writer, id SnapshotID, old, now *Snapshot) {
 	default:
 		result = "failed"
 	}
-	arn := "arn:aws:ec2:" + regionMark + "::snapshot/" + string(id)
-	w.tell(Notice{
+	arn := "arn:aws:ec2:" + RegionMark + "::snapshot/" + string(id)
+	w.Publish(Notice{
 		Source: "aws.ec2", DetailType: "EBS Snapshot Notification", Account: s.Account, Resources: []string{arn},
 		Detail: map[string]string{
 			"event": event, "result": result, "cause": s.Message, "request-id": w.origin.Request, "snapshot_id": arn,
-			"source": ec2ARN(s.Account, "volume/"+string(s.Volume)),
+			"source": EC2ARN(s.Account, "volume/"+string(s.Volume)),
 		},
 	})
 }
 
 func watchImage(w *Writer, id ImageID, old, now *Image) {
-	i := either(old, now)
+	i := Either(old, now)
 	state := "available"
 	switch {
 	case now == nil:
@@ -168,9 +168,9 @@ func watchImage(w *Writer, id ImageID, old, now *Image) {
 	case old != nil:
 		return
 	}
-	w.tell(Notice{
+	w.Publish(Notice{
 		Source: "aws.ec2", DetailType: "EC2 AMI State Change", Account: i.Account,
-		Resources: []string{"arn:aws:ec2:" + regionMark + "::image/" + string(id)},
+		Resources: []string{"arn:aws:ec2:" + RegionMark + "::image/" + string(id)},
 		Detail:    map[string]string{"ImageId": string(id), "State": state, "ErrorMessage": "", "RequestId": w.origin.Request},
 	})
 }
@@ -187,14 +187,14 @@ func changeOf[V any](old, now *V) string {
 
 // tellChange records a notice about a resource for which AWS has no event.
 func (w *Writer) tellChange(source, what string, account AccountID, arn, id, change string) {
-	w.tell(Notice{
+	w.Publish(Notice{
 		Source: source, DetailType: "Hive " + what + " Change", Account: account, Resources: []string{arn},
 		Detail: map[string]string{"id": id, "change": change},
 	})
 }
 
 func watchBucket(w *Writer, name BucketName, old, now *Bucket) {
-	b := either(old, now)
+	b := Either(old, now)
 	if old != nil && now != nil {
 		return // the steps of a deletion are not events
 	}
@@ -202,19 +202,19 @@ func watchBucket(w *Writer, name BucketName, old, now *Bucket) {
 }
 
 func watchBucketPolicy(w *Writer, name BucketName, old, now *BucketPolicy) {
-	w.tellChange("aws.s3", "Bucket Policy", either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
+	w.tellChange("aws.s3", "Bucket Policy", Either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
 }
 
 func watchPublicAccessBlock(w *Writer, name BucketName, old, now *PublicAccessBlock) {
-	w.tellChange("aws.s3", "Public Access Block", either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
+	w.tellChange("aws.s3", "Public Access Block", Either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
 }
 
 func watchBucketAccess(w *Writer, name BucketName, old, now *BucketAccess) {
-	w.tellChange("aws.s3", "Bucket Access", either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
+	w.tellChange("aws.s3", "Bucket Access", Either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
 }
 
 func watchBucketSettings(w *Writer, name BucketName, old, now *BucketSettings) {
-	w.tellChange("aws.s3", "Bucket Settings", either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
+	w.tellChange("aws.s3", "Bucket Settings", Either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
 }
 
 func watchBucketConfig(w *Writer, key BucketConfigKey, old, now *BucketConfig) {
@@ -222,15 +222,15 @@ func watchBucketConfig(w *Writer, key BucketConfigKey, old, now *BucketConfig) {
 		InventoryRuns.Delete(w, key)
 	}
 	name, _, _ := key.Split()
-	w.tellChange("aws.s3", "Bucket Configuration", either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
+	w.tellChange("aws.s3", "Bucket Configuration", Either(old, now).Owner, name.Resource(), string(name), changeOf(old, now))
 }
 
 func watchMember(w *Writer, id NodeID, old, now *Member) {
 	if old != nil && now != nil && old.Addr == now.Addr && old.Version == now.Version && old.Suffrage == now.Suffrage {
 		return // only the acknowledged epoch changed
 	}
-	m := either(old, now)
-	w.tell(Notice{
+	m := Either(old, now)
+	w.Publish(Notice{
 		Source: "hive.cluster", DetailType: "Hive Node Change",
 		Detail: map[string]string{
 			"node_id": string(id), "change": changeOf(old, now), "addr": m.Addr, "zone": m.Zone, "version": m.Version, "suffrage": m.Suffrage,

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"net/netip"
 
 	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/memberlist"
@@ -40,6 +41,12 @@ type Meta struct {
 	Unleased bool `cbor:"30,keyasint,omitempty"`
 	// NoGuests says in a few words why the node runs no instances although it has the capability.
 	NoGuests string `cbor:"31,keyasint,omitempty"`
+
+	// Pressure is a space.Pressure: how full the file system with its metadata is. Reserve is that one's, in bytes.
+	Pressure uint8 `cbor:"32,keyasint,omitempty"`
+	Reserve  int64 `cbor:"33,keyasint,omitempty"`
+	// OnLANs has the further addresses of its host in bridged subnets.
+	OnLANs []netip.Addr `cbor:"34,keyasint,omitempty"`
 }
 
 const metaVersion = 1

@@ -2,6 +2,7 @@ package index
 
 import (
 	"context"
+	"errors"
 
 	"hive/fsm"
 	"hive/internal/supervise"
@@ -55,7 +56,11 @@ func (r *Router) unvisited(ctx context.Context, span fsm.Span, visited map[fsm.G
 
 func visit(ctx context.Context, groups []Group, parallel int, fn func(context.Context, Group) error) error {
 	one := func(ctx context.Context, g Group) error {
-		return whileMoving(ctx, func(bool) error { return fn(ctx, g) })
+		err := whileMoving(ctx, func(bool) error { return fn(ctx, g) })
+		if _, refused := errors.AsType[*fsm.Error](err); err != nil && !refused && g.Retired() {
+			return nil // it was empty, and its replicas are being deleted
+		}
+		return err
 	}
 	if min(parallel, len(groups)) == 1 {
 		for _, g := range groups {

@@ -2,6 +2,7 @@ package index
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"hive/fsm"
@@ -28,6 +29,12 @@ type Group struct {
 
 // ID returns the ID of the Raft group.
 func (g Group) ID() fsm.GroupID { return g.id }
+
+// Retired reports whether the group has left this node's directory.
+func (g Group) Retired() bool {
+	_, err := g.router.Group(g.id)
+	return errors.Is(err, fsm.ErrNotFound)
+}
 
 // Local returns this node's replica, if it has one.
 func (g Group) Local() (Replica, bool) { return g.router.Replica(g.id) }

@@ -61,3 +61,36 @@ func (r *Router) KeyedBlobs(ctx context.Context, in PartitionSet, yield func(fsm
 	}
 	return err
 }
+
+// HeldBlob is a fsm.KeyedBlob with its key.
+type HeldBlob struct {
+	Key string
+	Ref fsm.BlobRef
+}
+
+var heldQuery = NewQuery("held-blobs", func(v *fsm.View, from string) (page []HeldBlob, _ error) {
+	for key, b := range fsm.KeyedBlobsFrom(v.Unbounded(), from) {
+		if page = append(page, HeldBlob{key, b.Ref}); len(page) == keyedPage {
+			break
+		}
+	}
+	return page, nil
+})
+
+// HeldBlobs is KeyedBlobs for all partitions, in pages and with the keys. reread returns the page as it is now.
+func (r *Router) HeldBlobs(ctx context.Context, yield func(page []HeldBlob, reread func() ([]HeldBlob, error)) error) error {
+	return r.EachInOrder(ctx, fsm.Span{}, func(ctx context.Context, g Group) error {
+		from := ""
+		read := func() ([]HeldBlob, error) { return heldQuery.Ask(ctx, g, from) }
+		for {
+			page, err := read()
+			if err != nil || len(page) == 0 {
+				return err
+			}
+			if err := yield(page, read); err != nil {
+				return err
+			}
+			from = page[len(page)-1].Key + "\x00"
+		}
+	})
+}

@@ -1,4 +1,4 @@
-// Package index routes keys to the Raft groups of the object index, and splits these groups. See DESIGN.md.
+// Package index routes keys to the Raft groups of the object index, and splits and merges these groups. See DESIGN.md.
 package index
 
 import (
@@ -65,6 +65,9 @@ func (r *Router) directory() (*directory, error) {
 func (r *Router) readDirectory(v *fsm.View) (*directory, error) {
 	d := &directory{routes: make([][]*route, r.cfg.Keyspaces)}
 	for _, g := range fsm.IndexDirectoryOf(v, r.cfg.Keyspaces) {
+		if g.Parent != "" && fsm.RetiredGroups.Has(v, g.Parent) {
+			g.Parent = "" // it left no notices for its children to wait for
+		}
 		if g.Founder == "" || g.Source == "" { // otherwise it has neither records nor, perhaps, a leader
 			d.groups = append(d.groups, Group{IndexGroup: g, id: g.ID(), router: r})
 		}
@@ -92,13 +95,16 @@ func (r *Router) Changed() <-chan struct{} { return r.cfg.Control.Changed(direct
 func (r *Router) Keyspaces() int { return r.cfg.Keyspaces }
 
 // Keyspace returns the keyspace of an object. It depends on the FNV-1a hash (64 bit) of the id and must never change.
-func (r *Router) Keyspace(id fsm.ObjectID) int {
-	if r.cfg.Keyspaces == 1 {
+func (r *Router) Keyspace(id fsm.ObjectID) int { return KeyspaceOf(id, r.cfg.Keyspaces) }
+
+// KeyspaceOf is Router.Keyspace for a number of keyspaces.
+func KeyspaceOf(id fsm.ObjectID, keyspaces int) int {
+	if keyspaces == 1 {
 		return 0
 	}
 	h := fnv.New64a()
 	h.Write([]byte(id))
-	return int(h.Sum64() % uint64(r.cfg.Keyspaces))
+	return int(h.Sum64() % uint64(keyspaces))
 }
 
 // Group returns a group of this node's directory, or fsm.ErrNotFound.

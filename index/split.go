@@ -26,7 +26,7 @@ func (r *Router) BeginSplit(
 			return fsm.Errorf(fsm.ErrInvalid, "an index group needs nodes")
 		}
 		g := fsm.IndexGroup{
-			Number: all[len(all)-1].Number + 1, Keyspace: old.Keyspace, Span: fsm.Span{Start: at, End: old.End},
+			Number: nextNumber(d.View(), all), Keyspace: old.Keyspace, Span: fsm.Span{Start: at, End: old.End},
 			Source: source, Parent: source, Nodes: nodes, Leader: nodes[0], Founder: nodes[0],
 		}
 		id = g.ID()
@@ -47,8 +47,8 @@ func splittable(d *fsm.Draft, all []fsm.IndexGroup, id fsm.GroupID, at fsm.Objec
 		err = fsm.ErrNewer
 	case rotation.Running(): // its scans would miss records in transit
 		err = fsm.Errorf(fsm.ErrInUse, "the storage keys are being rotated; split %s afterward", id)
-	case g.Source != "" || slices.ContainsFunc(all, func(other fsm.IndexGroup) bool { return other.Source == id }):
-		err = fsm.Errorf(fsm.ErrInUse, "%s is part of a running split; wait until that ends", id)
+	case Changing(all)[id]:
+		err = fsm.Errorf(fsm.ErrInUse, "%s is part of a running split or merge; wait until that ends", id)
 	case at == g.Start || !g.Contains(at) || !utf8.ValidString(string(at)) || strings.Count(string(at), "\x00") > 1:
 		err = fsm.Errorf(fsm.ErrInvalid, "choose a key inside the range of %s, after its start", id)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hive/awsd/auth/access"
+	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/metrics"
 	"hive/net/imds"
@@ -53,11 +54,12 @@ func (g leaseReads) ReadIndex(ctx context.Context) error {
 }
 
 func (n *Node) newIdentity() *identity {
+	declared := n.opts.declarations()
 	a := &identity{
 		users: iam.New(iam.Config{
-			Group: appliedOnAll{failFast{n.control}}, Sealer: n.box, Issuer: n.issuer, Services: n.opts.descriptions(), Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
+			Group: appliedOnAll{failFast{n.control}}, Sealer: n.box, Issuer: n.issuer, Services: declared.apis, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		}),
-		needs:      actions.New(n.cfg.Region, n.control.View),
+		needs:      actions.New(n.cfg.Region, n.control.View, declared.permissions...),
 		keys:       access.NewKeys(leaseReads{n.control}, n.box, n.clock.Now),
 		authorizer: access.NewAuthorizer(leaseReads{n.control}, n.box, n.clock.Now),
 		uses:       access.NewUses(access.UsesConfig{Group: n.control, Region: n.cfg.Region, Clock: n.clock.Now, Log: n.log}),
@@ -80,9 +82,11 @@ func (n *Node) issuer() string { return cmp.Or(n.tuning.Load().Issuer, "https://
 
 // newTrail returns the audit trail, which records the calls of every service.
 func (n *Node) newTrail() *cloudtrail.Trail {
+	declared := n.opts.declarations()
 	return cloudtrail.New(cloudtrail.Config{
 		Group: n.control, Node: n.cfg.Node, Region: n.cfg.Region, Leader: n.runsSchedules, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
-		Services: n.opts.descriptions(),
+		Services: declared.apis, Secrets: declared.secrets,
+		Terse: func(c *protocol.Call) bool { return n.space.Uncharged(c) },
 		Kept: func() (age time.Duration, events int64) {
 			t := n.tuning.Load()
 			return time.Duration(t.AuditDays) * 24 * time.Hour, t.AuditKeep

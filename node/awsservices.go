@@ -5,33 +5,19 @@ import (
 	"crypto/rand"
 	"maps"
 	"net"
-	"net/http"
 	"time"
 
 	"hive/awsd"
-	"hive/awsd/api/acmapi"
-	"hive/awsd/api/autoscalingapi"
 	"hive/awsd/api/cloudtrailapi"
-	"hive/awsd/api/cloudwatchapi"
-	"hive/awsd/api/dlmapi"
-	"hive/awsd/api/ebsapi"
 	"hive/awsd/api/ec2api"
-	"hive/awsd/api/elbapi"
 	"hive/awsd/api/iamapi"
-	"hive/awsd/api/instanceconnectapi"
-	"hive/awsd/api/kmsapi"
 	"hive/awsd/api/logsapi"
-	"hive/awsd/api/rbinapi"
-	"hive/awsd/api/rdsapi"
-	"hive/awsd/api/route53api"
 	"hive/awsd/api/s3api"
 	"hive/awsd/api/s3controlapi"
 	"hive/awsd/api/secretsmanagerapi"
 	"hive/awsd/api/snsapi"
 	"hive/awsd/api/sqsapi"
-	"hive/awsd/api/ssmapi"
 	"hive/awsd/api/stsapi"
-	"hive/awsd/api/taggingapi"
 	"hive/awsd/auth/access"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
@@ -44,6 +30,8 @@ import (
 	"hive/node/acme"
 	"hive/node/cluster"
 	"hive/node/endpoint"
+	"hive/node/space"
+	"hive/node/usage"
 	"hive/s3"
 	"hive/s3/batch"
 	"hive/service"
@@ -57,9 +45,11 @@ import (
 	"hive/service/elb"
 	"hive/service/elb/telemetry"
 	"hive/service/iam"
+	"hive/service/iam/actions"
 	"hive/service/instanceconnect"
 	"hive/service/kms"
 	"hive/service/logs"
+	"hive/service/managed"
 	"hive/service/rbin"
 	"hive/service/rds"
 	"hive/service/route53"
@@ -70,30 +60,6 @@ import (
 	"hive/service/ssm"
 	"hive/service/tagging"
 )
-
-// Service is the registration of an AWS service.
-type Service struct {
-	awsd.Service
-	Controllers []reconcile.Loop // run while the node serves
-	Tags        tagging.Sources  // its resources in the Tagging API
-}
-
-// WithTags adds a service's resources to the Tagging API. key is as in tagging.Sources.
-func (s Service) WithTags(key string, source tagging.Source) Service {
-	s.Tags[key] = source
-	return s
-}
-
-// WithPages sets awsd.Service.Pages.
-func (s Service) WithPages(pages http.Handler) Service {
-	s.Pages = pages
-	return s
-}
-
-// Register returns the registration of a service without special routing.
-func Register(api *protocol.API, handlers protocol.Handlers, controllers ...reconcile.Loop) Service {
-	return Service{awsd.Service{API: api, Handlers: handlers}, controllers, tagging.Sources{}}
-}
 
 // platform is what the services are built on: the parts that the node itself also uses. A new service adds no field.
 type platform struct {
@@ -117,6 +83,8 @@ type platform struct {
 	messages *messages.Store
 	router   *index.Router
 	blobs    service.Blobs
+	space    *space.Guard
+	ledger   *usage.Ledger
 	notify   *notifications
 	putLog   telemetry.PutFunc
 
@@ -126,7 +94,7 @@ type platform struct {
 
 // services builds all AWS services. The API server, the audit trail, IAM's reports, the admin socket and the
 // generators derive their lists from this one.
-func (p platform) services(extra []func(service.Env) Service) []Service {
+func (p platform) services(extra []func(service.Env) service.Definition) []service.Definition {
 	env, scheduled := p.env, p.env
 	scheduled.Leads = p.runsSchedules
 	compute := p.who.client(ec2api.API(), ec2api.Bind(struct {
@@ -162,70 +130,82 @@ func (p platform) services(extra []func(service.Env) Service) []Service {
 	})
 	p.notify.messenger.SNS = p.who.client(snsapi.API(), snsapi.Bind(topics))
 	logging := logs.New(logs.Config{
-		Env: env, Router: p.router, Blobs: p.blobs, MayUseKey: p.who.mayUseKey("logs"), PutMetrics: p.points.Put,
+		Env: env, Router: p.router, Blobs: p.blobs, Charge: p.ledger.Charge,
+		MayUseKey: p.who.mayUseKey("logs"), PutMetrics: p.points.Put,
 	})
-	p.notify.logs.Client = p.who.client(logsapi.API(), logsapi.Bind(logging))
+	p.notify.logs.Client = p.who.client(logsapi.API(), p.space.Protect(logging.Definition()))
 	zones, bin := route53.New(env), rbin.New(env)
 	zones.PublishedBy, zones.Network = p.zoneServer, endpoint.NewProbeNetwork(env.Control, p.tuning)
 	zones.ClusterName = func(v *fsm.View) string { return p.tuning(v).EndpointName }
 	certificates := acm.New(acm.Config{
 		Env: env, Order: p.acme.Order, Policy: func(v *fsm.View) acm.Policy { return p.tuning(v) },
 	})
+	host := managed.Host{
+		Compute: compute.Handlers, S3: p.objects.Handlers(), Delegate: p.who.tokens.Delegate, ClusterCA: p.clusterCA,
+		Dial: p.dialGuest,
+	}
 	databases := rds.New(rds.Config{
-		Env: env, EC2: p.compute, Compute: compute.Handlers, S3: p.objects.Handlers(), Secrets: secrets,
-		Certificates: certificates, Delegate: p.who.tokens.Delegate, ClusterCA: p.clusterCA, Dial: p.dialGuest,
+		Env: env, EC2: p.compute, Host: host, Secrets: secrets, Certificates: certificates,
 		MayUseKey: p.who.mayUseKey("rds"), WriteLogs: p.notify.logs.Write, PutMetrics: p.points.Put,
 	})
-	all := []Service{
-		p.s3(),
-		Register(iamapi.API(), iamapi.Bind(p.who.users)).WithTags("iam", p.who.users),
-		Register(stsapi.API(), stsapi.Bind(p.who.tokens)),
-		Register(ec2api.API(), compute.Handlers, p.imports.Controllers()...).WithTags("ec2", p.compute),
-		Register(ebsapi.API(), ebsapi.Bind(ebsdirect.New(p.compute.Core, p.compute, p.blocks))),
-		Register(route53api.API(), route53api.Bind(zones), zones.Controllers()...).WithTags("route53", zones),
-		Register(acmapi.API(), acmapi.Bind(certificates), certificates.Controllers()...).WithTags("acm", certificates),
-		Register(cloudtrailapi.API(), cloudtrailapi.Bind(p.trail)),
-		Register(ssmapi.API(), ssmapi.Bind(parameters)).WithTags("ssm", parameters),
-		Register(secretsmanagerapi.API(), secretsmanagerapi.Bind(secrets), secrets.Controller()).
-			WithTags("secretsmanager", secrets),
-		Register(sqsapi.API(), sqsapi.Bind(queues), queues.Controllers()...).WithTags("sqs", queues),
-		Register(snsapi.API(), snsapi.Bind(topics), topics.Controllers()...).WithTags("sns", topics).WithPages(topics),
-		Register(kmsapi.API(), kmsapi.Bind(keys), keys.Controller()).WithTags("kms", keys),
-		Register(cloudwatchapi.API(), cloudwatchapi.Bind(watch), watch.Controller(), watch.BucketController(p.bucketSizes)).
-			WithTags("cloudwatch", watch),
-		Register(logsapi.API(), logsapi.Bind(logging), logging.Controllers()...).WithTags("logs", logging),
-		Register(autoscalingapi.API(), autoscalingapi.Bind(scaling), scaling.Controller(), scaling.Sender()).
-			WithTags("autoscaling", scaling),
-		Register(dlmapi.API(), dlmapi.Bind(lifecycle), lifecycle.Controller()).WithTags("dlm", lifecycle),
-		Register(elbapi.API(), elbapi.Bind(balancing), balancing.Controller()).
-			WithTags("elasticloadbalancing", balancing),
-		Register(rdsapi.API(), rdsapi.Bind(databases), databases.Controllers()...).WithTags("rds", databases).WithPages(databases),
-		Register(rbinapi.API(), rbinapi.Bind(bin)).WithTags("rbin", bin),
-		Register(instanceconnectapi.API(), instanceconnectapi.Bind(instanceconnect.New(env))),
+	all := []service.Definition{
+		{
+			API: s3api.API(), Handlers: p.objects.Handlers(),
+			Tags:   service.TagSources{"s3": s3.NewControl(p.objects), "s3:job": p.jobs},
+			Growth: service.NoGrowth("CompleteMultipartUpload", "PutBucketLifecycle", "PutObjectLegalHold"),
+		},
+		{API: iamapi.API(), Handlers: iamapi.Bind(p.who.users), Tags: service.TagSources{"iam": p.who.users}},
+		{API: stsapi.API(), Handlers: stsapi.Bind(p.who.tokens), Growth: service.NoGrowth("")},
+		{
+			API: ec2api.API(), Handlers: compute.Handlers, Tags: service.TagSources{"ec2": p.compute},
+			Controllers: p.imports.Controllers(), Growth: service.NoGrowth("StartInstances"),
+		},
+		ebsdirect.New(p.compute.Core, p.compute, p.blocks).Definition(),
+		zones.Definition(),
+		certificates.Definition(),
+		{API: cloudtrailapi.API(), Handlers: cloudtrailapi.Bind(p.trail)},
+		parameters.Definition(),
+		secrets.Definition(),
+		queues.Definition(),
+		topics.Definition(),
+		keys.Definition(),
+		watch.Definition(p.bucketSizes),
+		logging.Definition(),
+		scaling.Definition(),
+		lifecycle.Definition(),
+		balancing.Definition(),
+		databases.Definition(),
+		bin.Definition(),
+		instanceconnect.New(env).Definition(),
 	}
 	for _, build := range extra {
 		all = append(all, build(env))
 	}
-	sources := tagging.Sources{}
+	sources := service.TagSources{}
 	for _, s := range all {
 		maps.Copy(sources, s.Tags)
 	}
-	all = append(all, Register(taggingapi.API(), taggingapi.Bind(tagging.New(env, sources))))
-	p.compute.OfferEndpoints(operation.Each(all, func(s Service) string { return s.API.Service.Name }))
+	all = append(all, tagging.New(env, sources).Definition())
+	p.compute.OfferEndpoints(operation.Each(all, func(s service.Definition) string { return s.API.Service.Name }))
 	return all
 }
 
-// s3 registers S3, and S3 Control, which shares its signing name.
-func (p platform) s3() Service {
-	control := struct {
-		*s3.Control
-		*batch.Service
-	}{s3.NewControl(p.objects), p.jobs}
-	return Service{Tags: tagging.Sources{"s3": control.Control, "s3:job": p.jobs}, Service: awsd.Service{
-		API: s3api.API(), Handlers: p.objects.Handlers(), Denied: p.objects.Denied, Region: p.objects.BucketRegion,
-		CrossOrigin: p.objects.CrossOrigin, Website: p.objects.Website, AccessPoint: p.objects.AccessPoint,
-		Control: &awsd.Service{API: s3controlapi.API(), Handlers: s3controlapi.Bind(control)},
-	}}
+// endpoints returns the services as the API server needs them. S3 has routes of its own, and shares its signing name
+// with S3 Control.
+func (p platform) endpoints(all []service.Definition) []awsd.Service {
+	return operation.Each(all, func(d service.Definition) awsd.Service {
+		s := awsd.Service{API: d.API, Handlers: p.space.Protect(d), Pages: d.Pages}
+		if d.API.Service.Objects {
+			s.Denied, s.Region, s.CrossOrigin = p.objects.Denied, p.objects.BucketRegion, p.objects.CrossOrigin
+			s.Website, s.AccessPoint = p.objects.Website, p.objects.AccessPoint
+			control := service.Definition{API: s3controlapi.API(), Handlers: s3controlapi.Bind(struct {
+				*s3.Control
+				*batch.Service
+			}{s3.NewControl(p.objects), p.jobs})}
+			s.Control = &awsd.Service{API: control.API, Handlers: p.space.Protect(control)}
+		}
+		return s
+	})
 }
 
 // bucketSizes implements cloudwatch.BucketSizes.
@@ -239,15 +219,15 @@ func (p platform) bucketSizes(ctx context.Context, report func(string, string, i
 	return err
 }
 
-// awsServices builds the services of a running node.
-func (n *Node) awsServices(
+// platform returns that of a running node.
+func (n *Node) platform(
 	objects *s3.Service, jobs *batch.Service, compute *ec2.Service, volumes *ebs.Manager, queued *messages.Store,
 	blobs service.Blobs,
-) []Service {
+) platform {
 	return platform{
 		zoneServer: n.zoneServer, tuning: n.tuning.At, acme: n.acme,
 		apiURL: func() string { return n.publicURL(cluster.APIPort) }, mail: n.mailServer, router: n.router, blobs: blobs,
-		clusterCA: n.identity.CA, dialGuest: n.guests.tunnels.DialPort,
+		clusterCA: n.identity.CA, dialGuest: n.guests.tunnels.DialPort, space: n.space, ledger: n.ledger,
 		env: service.Env{
 			Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Leads: n.control.IsLeader,
 			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
@@ -256,29 +236,46 @@ func (n *Node) awsServices(
 		who: n.who, trail: n.trail, objects: objects, jobs: jobs, compute: compute, putLog: n.putBalancerLog,
 		imports: n.newImports(compute, objects, volumes), blocks: snapshotBlocks{volumes},
 		points: n.points, messages: queued, notify: &n.notify, runsSchedules: n.runsSchedules, leaseGrace: n.lease.Witness.Grace,
-	}.services(n.opts.Services)
+	}
 }
 
-// Services lists the AWS services without a node, for their descriptions. Their handlers must not be called.
-func Services(extra ...func(service.Env) Service) []awsd.Service {
+// idlePlatform builds services that can only describe themselves.
+func idlePlatform() platform {
 	p := platform{
 		who: &identity{users: iam.New(iam.Config{})}, objects: s3.New(s3.Config{}), compute: ec2.New(ec2.Config{}),
-		notify: new(notifications),
+		notify: new(notifications), space: space.New(space.Config{}),
 	}
 	p.imports = vmimport.New(p.compute.Core, vmimport.Config{})
-	return endpoints(p.services(extra))
+	return p
 }
 
-func endpoints(all []Service) []awsd.Service {
-	return operation.Each(all, func(s Service) awsd.Service { return s.Service })
+// Definitions lists the AWS services without a node. Their handlers and controllers must not be called.
+func Definitions(extra ...func(service.Env) service.Definition) []service.Definition {
+	return idlePlatform().services(extra)
 }
 
-func (o Options) descriptions() []*protocol.Service {
-	return operation.Each(Services(o.Services...), func(s awsd.Service) *protocol.Service { return s.API.Service })
+// Services is Definitions in the form of the API server.
+func Services() []awsd.Service { return idlePlatform().endpoints(Definitions()) }
+
+// declarations has what the node needs of the definitions before the services start.
+type declarations struct {
+	apis        []*protocol.Service
+	permissions []*actions.Rules
+	secrets     []string
+}
+
+func (o Options) declarations() (out declarations) {
+	for _, d := range Definitions(o.Services...) {
+		out.apis, out.secrets = append(out.apis, d.API.Service), append(out.secrets, d.Secrets...)
+		if d.Permissions != nil {
+			out.permissions = append(out.permissions, d.Permissions)
+		}
+	}
+	return out
 }
 
 // runControllers returns the worker that runs the controllers of all services.
-func runControllers(all []Service) func(context.Context) error {
+func runControllers(all []service.Definition) func(context.Context) error {
 	var loops []reconcile.Loop
 	for _, s := range all {
 		loops = append(loops, s.Controllers...)

@@ -91,7 +91,7 @@ func scheduleTo(t *testing.T, c *testcluster.Cluster, bucket string, keys awscal
 		AccessKey: keys.AccessKey, SecretKey: keys.SecretKey,
 	}
 	var plan admin.BackupPlan
-	if err := c.Nodes[0].Admin.Do(t.Context(), "PUT", "/v1/backup", admin.BackupSchedule{To: &to, Every: 3600, Keep: 1, Data: true}, &plan); err != nil {
+	if err := c.Nodes[0].Admin.Do(t.Context(), "PUT", "/v1/backup", admin.BackupSchedule{To: &to, Every: new(int64(3600)), Keep: new(1), Data: new(true)}, &plan); err != nil {
 		t.Fatal(err)
 	}
 	testcluster.Eventually(t, "a scheduled backup", func() error {

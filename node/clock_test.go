@@ -167,7 +167,7 @@ func TestABackupFromTheFutureNeitherStopsNorDisplacesScheduledOnes(t *testing.T)
 	t.Parallel()
 	c, dir := testcluster.Start(t, 1), t.TempDir()
 	n, key := c.Nodes[0], newKey(t, c)
-	schedule := admin.BackupSchedule{To: &admin.BackupPlace{Directory: dir}, Every: 3600, Keep: 1}
+	schedule := admin.BackupSchedule{To: &admin.BackupPlace{Directory: dir}, Every: new(int64(3600)), Keep: new(1)}
 	if err := n.Admin.Do(t.Context(), "PUT", "/v1/backup", schedule, nil); err != nil {
 		t.Fatal(err)
 	}

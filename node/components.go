@@ -68,6 +68,7 @@ func (d *daemon) newDataComponents() {
 		Store: store, Volumes: &d.guests.volumes, Alive: d.alive, Client: client, Sealer: d.box,
 		Clock: d.clock, ClockSpread: d.timesync.Spread, Log: d.log,
 	})
+	d.space, d.ledger = d.newSpaceGuard(), d.newLedger()
 	d.disks = disks.New(disks.Config{Node: self, Dir: d.dir, Store: store, Log: d.log})
 	d.shards = placement.NewShards(placement.ShardsConfig{
 		Node: self, Control: d.control, Gossip: d.gossip, Announce: d.announce, Store: store, Tuning: d.tuning.Load,

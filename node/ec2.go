@@ -47,12 +47,17 @@ func (n *Node) openEC2(volumes *ebs.Manager) *ec2.Service {
 
 // newImports creates VM Import/Export.
 func (n *Node) newImports(compute *ec2.Service, objects *s3.Service, volumes *ebs.Manager) *vmimport.Manager {
+	tool := &image.Tool{Wrap: n.jailCommand(), Root: n.dir.Path("jail"), Log: n.log}
+	toRaw := func(ctx context.Context, src, format, dst string, progress func(done, total int64)) error {
+		_, err := tool.ToRawAs(ctx, src, format, dst, progress)
+		return err
+	}
 	return vmimport.New(compute.Core, vmimport.Config{
 		Node: n.cfg.Node, Cluster: scheduler.Cluster{Nodes: n.hosts}, Leader: n.control.IsLeader,
 		Changed: n.control.Changed, NodeLostAfter: nodeLostAfter, Monotonic: time.Now,
 		PrepareSnapshot: compute.PrepareSnapshot, Blocks: snapshotBlocks{volumes},
 		Objects: objectReader{objects}.open, Store: exportStore{objects, n.cfg.Region},
-		Decompress: image.Decompress, Detect: image.Detect, Unpack: image.Unpack, ToRaw: toRaw, FromRaw: image.FromRaw,
+		Decompress: image.Decompress, Detect: image.Detect, Unpack: image.Unpack, ToRaw: toRaw, FromRaw: tool.FromRaw,
 		Scratch: n.dir.Path("scratch"), CheckSpace: n.scratchRoom,
 	})
 }
@@ -147,12 +152,6 @@ func (n *Node) scratchRoom() error {
 	if errors.Is(err, vfs.ErrNoSpace) {
 		err = fmt.Errorf("the disk of node %s is full: free up space or use another node", n.cfg.Node)
 	}
-	return err
-}
-
-// toRaw converts a file of an import to a raw disk.
-func toRaw(ctx context.Context, src, format, dst string, progress func(done, total int64)) error {
-	_, err := image.ToRawAs(ctx, src, format, dst, progress)
 	return err
 }
 

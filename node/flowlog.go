@@ -13,6 +13,7 @@ import (
 	"hive/net/flowlog"
 	"hive/s3/accesslog"
 	"hive/service/events"
+	"hive/service/logs/logsfsm"
 )
 
 // flowLogs writes the records of the flow logs about this node's interfaces.
@@ -75,7 +76,7 @@ func (n *Node) logFlows(ctx context.Context, b flowlog.Batch) error {
 	if err != nil {
 		return err
 	}
-	if err := n.who.mayAct(ctx, c, "logs:PutLogEvents", fsm.LogGroupARN(n.cfg.Region, x.Account, x.Group)+":log-stream:*"); err != nil {
+	if err := n.who.mayAct(ctx, c, "logs:PutLogEvents", logsfsm.LogGroupARN(n.cfg.Region, x.Account, x.Group)+":log-stream:*"); err != nil {
 		return err
 	}
 	if err := n.sendFlows(ctx, b); err != nil { // first, because only a repetition of events is recognized

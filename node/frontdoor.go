@@ -48,16 +48,19 @@ func (n *Node) frontDoor(services []awsd.Service, logs protocol.AccessLog) *awsd
 }
 
 // asRoot serves unsigned AWS requests below /aws/SERVICE/. Clients of the admin socket act as the root user of the
-// cluster's first account, and below /v1/rds/aws/SERVICE/ as that of the account of RDS.
+// cluster's first account, and below /v1/MANAGER/aws/SERVICE/ as that of a managed account.
 func asRoot(front *awsd.Server, root func(context.Context) (principal.Caller, error)) http.Handler {
-	rds := func(context.Context) (principal.Caller, error) {
-		return *principal.RootOf(string(fsm.DatabaseAccount), front.Region), nil
-	}
 	mux := http.NewServeMux()
 	for _, s := range front.Services {
 		name := s.API.Service.Name
 		mux.Handle("/aws/"+name+"/", http.StripPrefix("/aws/"+name, front.ServeAs(name, root)))
-		mux.Handle("/v1/rds/aws/"+name+"/", http.StripPrefix("/v1/rds/aws/"+name, front.ServeAs(name, rds)))
+		for _, m := range fsm.Managers() {
+			managed := func(context.Context) (principal.Caller, error) {
+				return *principal.RootOf(string(m.Managed.ID), front.Region), nil
+			}
+			prefix := "/v1/" + m.Service + "/aws/" + name
+			mux.Handle(prefix+"/", http.StripPrefix(prefix, front.ServeAs(name, managed)))
+		}
 	}
 	return mux
 }

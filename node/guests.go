@@ -133,15 +133,11 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 	if err != nil {
 		return fmt.Errorf("networks: %w", err)
 	}
-	var wrap []string // nothing in tests, whose program would run them again
-	if n.opts.Program != "" {
-		wrap = []string{n.opts.Program, "exec-guest"}
-	}
 	agent, err := vm.New(vm.Config{
 		Unthrottled: func() bool { return n.tuning.Current().Compat.UnthrottledVolumes },
 
 		Node: n.cfg.Node, Dir: n.dir.Path("vm"), RunDir: n.cfg.RunDir(n.dir), Control: n.control,
-		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: n.guests.tunnels, Wrap: wrap, GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
+		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: n.guests.tunnels, Wrap: n.jailCommand(), GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
 		Baseline: func() string { return n.tuning.Load().CPUBaseline }, Reach: network.Reach,
 		Integration: func() bool { return n.tuning.Current().GuestIntegration },
 	})
@@ -212,4 +208,12 @@ func (n *Node) serveBaseline(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	httpjson.Write(w, n.log, reason)
+}
+
+// jailCommand returns the command that starts another in a jail. Tests have none, because their program would run them again.
+func (n *Node) jailCommand() []string {
+	if n.opts.Program == "" {
+		return nil
+	}
+	return []string{n.opts.Program, "exec-guest"}
 }

@@ -28,7 +28,7 @@ func (d *daemon) ownHealth() admin.NodeHealth {
 		}
 		out.Troubles = disks.Troubles(h)
 	}
-	out.Troubles = append(out.Troubles, d.timesync.Troubles()...)
+	out.Troubles = slices.Concat(out.Troubles, d.space.Troubles(), d.placer.Troubles(), d.timesync.Troubles())
 	for _, g := range d.localGroups() {
 		if err := g.Trouble(); err != nil {
 			add(admin.Trouble{Kind: admin.TroubleRaft, Group: g.id, Cause: err.Error()})

@@ -59,6 +59,12 @@ func TestPoliciesAndKeysGuardALogGroupHoweverItIsNamed(t *testing.T) {
 	denied(read(writer, "app"))
 	denied(putLog(t, logs.NewFromConfig(r.user(on("Allow", arn+":log-stream:db")))))
 
+	open := policyWith(statement("Allow", "logs:*", `"Principal":"*"`))
+	r.ok(root.PutResourcePolicy(ctx, &logs.PutResourcePolicyInput{PolicyName: aws.String("open"), PolicyDocument: open}))
+	nobody := r.user(statement("Allow", "logs:PutResourcePolicy"))
+	denied(read(nobody, "app"))
+	denied(putLog(t, logs.NewFromConfig(nobody)))
+
 	closed := policyWith(statement("Deny", "logs:*", `"Principal":"*"`))
 	r.ok(root.PutResourcePolicy(ctx, &logs.PutResourcePolicyInput{ResourceArn: &arn, PolicyDocument: closed}))
 	denied(read(r.root, "app"))

@@ -10,6 +10,7 @@ import (
 	"hive/ec2"
 	"hive/fsm"
 	"hive/internal/tick"
+	"hive/service/autoscaling/scalingfsm"
 	"hive/service/cloudwatch"
 	"hive/service/cloudwatch/points"
 )
@@ -57,7 +58,7 @@ func (n *Node) readings() map[fsm.InstanceID]cloudwatch.Reading {
 				continue
 			}
 			net := carried[id]
-			member, _ := fsm.ScalingMembers.Get(v, id)
+			member, _ := scalingfsm.ScalingMembers.Get(v, id)
 			r := cloudwatch.Reading{
 				Instance: i, Processor: processor[id], InBytes: net.InBytes, OutBytes: net.OutBytes, InPackets: net.InPackets, OutPackets: net.OutPackets,
 				Volumes: map[fsm.VolumeID]cloudwatch.VolumeReading{}, Group: member.GroupName,

@@ -31,7 +31,7 @@ func rootOf(t *testing.T, c *testcluster.Cluster) awscall.Config {
 func planBackups(t *testing.T, c *testcluster.Cluster, dir string) {
 	t.Helper()
 	var plan admin.BackupPlan
-	in := admin.BackupSchedule{To: &admin.BackupPlace{Directory: dir}, Every: 3600, Keep: 1, Data: true}
+	in := admin.BackupSchedule{To: &admin.BackupPlace{Directory: dir}, Every: new(int64(3600)), Keep: new(1), Data: new(true)}
 	if err := c.Nodes[0].Admin.Do(t.Context(), "PUT", "/v1/backup", in, &plan); err != nil {
 		t.Fatal(err)
 	}

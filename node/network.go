@@ -141,6 +141,7 @@ func (n *Node) underlay() map[fsm.NodeID]vpc.Underlay {
 		}
 		out[m.Node] = vpc.Underlay{
 			IP: addr.Unmap(), Port: uint16(port), MTU: m.Meta.MTU, Lost: !n.alive(m.Node), Encrypts: m.Meta.Encrypts,
+			Exposed: n.exposed(m.Meta),
 		}.Limited(n.tuning.Load().UnderlayMTU)
 	}
 	return out

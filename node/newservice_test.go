@@ -29,7 +29,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/awscall"
-	"hive/node"
+	"hive/internal/reconcile"
 	"hive/node/admin"
 	"hive/node/cluster"
 	"hive/node/testcluster"
@@ -94,7 +94,7 @@ func (d *depot) ListParcels(_ context.Context, _ *principal.Caller, in *ListParc
 }
 
 // register returns the registration of the service. Its controller counts the accounts.
-func (d *depot) register(env service.Env) node.Service {
+func (d *depot) register(env service.Env) service.Definition {
 	api := protocol.New(protocol.Service{
 		Title: "Parcels", Product: "Amazon Simple Parcel Service",
 		Audited: func(op string, _ bool) bool { return op == "SendParcel" },
@@ -120,7 +120,9 @@ func (d *depot) register(env service.Env) node.Service {
 			return nil
 		})
 	}
-	return node.Register(api, handlers, env.Controller("parcels", count, fsm.AccountTable))
+	return service.Definition{
+		API: api, Handlers: handlers, Controllers: []reconcile.Loop{env.Controller("parcels", count, fsm.AccountTable)},
+	}
 }
 
 // client calls the service with a user's key. Without a key it calls as the root user, through the admin socket.

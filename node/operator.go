@@ -33,8 +33,8 @@ func (d *daemon) newOperators() *operator.Service {
 		RegisterACME: d.acme.Register, ProbeSSO: sso.Probe,
 		SSORedirect: func() string { return d.consoleURL() + console.SSORedirectPath },
 		TestTarget:  d.notify.test, Replication: replication{d.Node},
-		CheckFloating: d.checkFloatingAddress,
-		Clock:         d.clock.Now, Rand: rand.Reader, Log: d.log,
+		CheckFloating: d.checkFloatingAddress, Usage: d.ledger.Count,
+		Clock: d.clock.Now, Rand: rand.Reader, Log: d.log,
 	})
 }
 
@@ -42,15 +42,15 @@ func (d *daemon) newOperators() *operator.Service {
 func (d *daemon) serveAdmin(ctx context.Context) error {
 	unreadable := &disks.Unreadable{
 		Store: &d.blobs.store, Objects: &d.blobs.objects, Volumes: &d.guests.volumes, Log: d.log,
+		Router: d.router, View: d.control.View,
 	}
 	imports := &s3import.Receiver{S3: d.objectService, Audit: d.operator.ImportBucket, Log: d.log}
-	return socket.Serve(ctx, d.dir.Path(admin.Socket), socket.Handler(socket.Config{
+	cfg := socket.Config{
 		Operator: d.operator, Log: d.log,
 		Others: map[string]http.Handler{
 			"GET /v1/events":                 &d.events,
 			"POST /v1/console":               http.HandlerFunc(d.serveConsoleLink),
 			"/aws/{service}/":                &d.awsAsRoot,
-			"/v1/rds/aws/{service}/":         &d.awsAsRoot,
 			"GET /v1/backup/lost":            http.HandlerFunc(d.backups.ServeLostBlobs),
 			"POST /v1/backup/blobs":          http.HandlerFunc(d.backups.ServePutBlob),
 			"GET /v1/backup/files":           http.HandlerFunc(d.backups.ServeFiles),
@@ -63,7 +63,11 @@ func (d *daemon) serveAdmin(ctx context.Context) error {
 			"GET /v1/disks":                  d.disks,
 			"POST /v1/disks":                 d.disks,
 		},
-	}))
+	}
+	for _, m := range fsm.Managers() {
+		cfg.Others["/v1/"+m.Service+"/aws/{service}/"] = &d.awsAsRoot
+	}
+	return socket.Serve(ctx, d.dir.Path(admin.Socket), socket.Handler(cfg))
 }
 
 // retrying is the control group for operators, whose requests wait for a leader.

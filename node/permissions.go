@@ -14,6 +14,8 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/service"
+	"hive/service/secretsmanager"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 // mayList returns a function that tells whether a caller may list a bucket (s3:ListBucket).
@@ -80,8 +82,8 @@ func (a *identity) mayPutKeyPolicy(v *fsm.View, c *principal.Caller, x *fsm.Cust
 }
 
 // mayPutSecretPolicy is the lockout check of Secrets Manager.
-func (a *identity) mayPutSecretPolicy(v *fsm.View, c *principal.Caller, x *fsm.Secret) (bool, error) {
-	return a.authorizer.WouldAllow(v, c, x.Policy, policy.Attached, a.needs.NextSecretPolicy(v, c, x))
+func (a *identity) mayPutSecretPolicy(v *fsm.View, c *principal.Caller, x *secretsfsm.Secret) (bool, error) {
+	return a.authorizer.WouldAllow(v, c, x.Policy, policy.Attached, secretsmanager.NextPolicy(a.needs, v, c, x))
 }
 
 // mayAct returns an error if a caller may not do an action on a resource. A denial has the wording of S3.

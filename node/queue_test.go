@@ -20,6 +20,7 @@ import (
 	"hive/node/backup/archive"
 	"hive/node/cluster"
 	"hive/node/testcluster"
+	"hive/service/sqs/sqsfsm"
 )
 
 type attributes = map[string]string
@@ -30,7 +31,7 @@ func (r *accessRig) createQueue(name string, with attributes) (url, arn string) 
 		QueueName: &name, Attributes: with, Tags: map[string]string{"team": name},
 	})
 	r.ok(out, err)
-	return *out.QueueUrl, fsm.QueueARN(r.root.Region, fsm.AccountID(r.account), name)
+	return *out.QueueUrl, sqsfsm.QueueARN(r.root.Region, fsm.AccountID(r.account), name)
 }
 
 func (r *accessRig) sendTo(who aws.Config, url string) (any, error) {

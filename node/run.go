@@ -39,9 +39,11 @@ import (
 	"hive/node/recovery"
 	"hive/node/rotation"
 	"hive/node/settings"
+	"hive/node/space"
 	"hive/node/support"
 	"hive/node/timesync"
 	"hive/node/upgrade"
+	"hive/node/usage"
 	"hive/s3"
 	"hive/s3/replicate"
 	"hive/service"
@@ -64,7 +66,7 @@ type Options struct {
 	Program         string                 // path of this binary; "" if it is not hive
 
 	// Services are served in addition to Hive's own. Tests use them.
-	Services []func(service.Env) Service
+	Services []func(service.Env) service.Definition
 	// SystemClock replaces time.Now as the host's clock. Tests use it.
 	SystemClock func() time.Time
 }
@@ -228,6 +230,9 @@ type Node struct {
 	metrics   *metrics.Registry
 	awsAsRoot lateHandler            // the AWS API for clients of the admin socket
 	alsoAt    atomic.Pointer[string] // the other address of the AWS API, if there is one
+
+	space  *space.Guard
+	ledger *usage.Ledger
 }
 
 // clearEvicted kills the guests of an evicted node and removes their networks and public addresses. Guests outlive the

@@ -17,6 +17,7 @@ import (
 	"hive/node/backup/archive"
 	"hive/node/cluster"
 	"hive/node/testcluster"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 const accessDenied = "AccessDeniedException"
@@ -41,7 +42,7 @@ func TestPoliciesSeeASecretHoweverARequestNamesIt(t *testing.T) {
 	made, get := r.createSecret("shop", nil), "secretsmanager:GetSecretValue"
 	r.createSecret("mail", nil)
 	arn := *made.ARN
-	partial := arn[:len(arn)-fsm.SecretSuffixLength]
+	partial := arn[:len(arn)-secretsfsm.SecretSuffixLength]
 	for _, condition := range []string{
 		when("ArnEquals", "secretsmanager:SecretId", arn),
 		when("StringEquals", "secretsmanager:ResourceTag/team", "shop"),

@@ -12,11 +12,9 @@ import (
 	"time"
 
 	"hive/awsd"
-	"hive/awsd/operation"
 	"hive/ebs"
 	"hive/ec2"
 	"hive/fsm"
-	"hive/gossip"
 	"hive/internal/vfs"
 	"hive/node/cluster"
 	"hive/node/nodedir"
@@ -64,7 +62,7 @@ type serviceSet struct {
 	accessLogs, jobs interface{ Run(context.Context) error }
 	front            *awsd.Server
 	listeners        []awsd.Listener
-	registered       []Service
+	registered       []service.Definition
 }
 
 // runServices starts the node's services once the cluster has formed.
@@ -110,8 +108,9 @@ func (n *Node) runServices(ctx context.Context, workers func(*serviceSet) []work
 	logs := n.accessLogs()
 	jobs := n.batchJobs(s3service)
 	queued := n.openMessages(store)
-	registered := n.awsServices(s3service, jobs, compute, volumes, queued, serviceBlobs{store})
-	front := n.frontDoor(endpoints(registered), logs)
+	p := n.platform(s3service, jobs, compute, volumes, queued, serviceBlobs{store})
+	registered := p.services(n.opts.Services)
+	front := n.frontDoor(p.endpoints(registered), logs)
 	if err := n.openInstances(volumes, compute, front); err != nil {
 		return errors.Join(err, closeAll(listeners), store.Close())
 	}
@@ -163,7 +162,7 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	s3cfg := s3.Config{
 		Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		MayList: n.who.mayList(), MaySee: n.who.maySee(), Agreed: n.timesync.ExpiryTime, Keys: n.keys,
-		Router:        n.router,
+		Router: n.router, OtherBytes: n.ledger.BeyondS3,
 		Notify:        n.notify.fromBucket(n.cfg.Region),
 		AcceptUSEast1: func() bool { return n.tuning.Current().AcceptUSEast1 },
 		PublicBuckets: func() bool { return n.tuning.Current().PublicBuckets },
@@ -171,7 +170,7 @@ func (n *Node) openBlobs(ctx context.Context) (*shard.Store, *s3.Service, error)
 	store, err := shard.Open(ctx, shard.Config{
 		Node: n.cfg.Node, FS: vfs.Metered(vfs.OS{}, n.metrics.ObjectDisk), Dir: n.dir.Path(nodedir.ShardDir), Disks: n.cfg.DiskSpecs(n.dir), Control: n.control, Router: n.router,
 		Peers: shard.NewHTTPPeers(n.port.Client()), Alive: n.keepsShards, Upgraded: n.gate.KnownUpgraded, Now: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
-		Live: n.live,
+		Live: n.live, Schedule: n.dir.Path("scrub.json"),
 
 		LowOnSpace: func(id fsm.NodeID) bool { return placement.LowOnSpace(n.gossip, id) },
 		RepairRate: func() int64 { return n.tuning.Load().RepairRate << 20 },
@@ -200,15 +199,15 @@ func (b serviceBlobs) Write(ctx context.Context, key string, r io.Reader, size i
 	return ref, owed, err
 }
 
+func (b serviceBlobs) Lost(ctx context.Context, ref fsm.BlobRef) (bool, error) {
+	found, err := b.Presence(ctx, []fsm.BlobRef{ref})
+	return err == nil && found[0] == shard.Lost, err
+}
+
 func (n *Node) openMessages(store *shard.Store) *messages.Store {
 	return messages.New(messages.Config{
 		Control: n.control, Keys: n.keys,
 		Router: n.router, Blobs: serviceBlobs{store}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
-		LowOnSpace: func(nodes []fsm.NodeID) bool {
-			if len(nodes) == 0 {
-				nodes = operation.Each(n.gossip.Members(), func(m gossip.Member) fsm.NodeID { return m.Node })
-			}
-			return slices.ContainsFunc(nodes, func(id fsm.NodeID) bool { return placement.LowOnSpace(n.gossip, id) })
-		},
+		Room: n.space.Backlog, Charge: n.ledger.Charge,
 	})
 }

@@ -41,7 +41,7 @@ func failsWith(t *testing.T, err error, text string) {
 }
 
 func scheduleIn(t *testing.T, n *testcluster.Node, dir string) error {
-	in := admin.BackupSchedule{To: &admin.BackupPlace{Directory: dir}, Every: 3600, Data: true}
+	in := admin.BackupSchedule{To: &admin.BackupPlace{Directory: dir}, Every: new(int64(3600)), Data: new(true)}
 	return n.Admin.Do(t.Context(), "PUT", "/v1/backup", in, nil)
 }
 

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -32,42 +33,31 @@ import (
 	"hive/test/compat"
 )
 
-// taggable has the actions that tag and untag each type in testdata/taggable.txt.
-var taggable = map[string][2]string{
-	"acm:certificate":                    {"AddTagsToCertificate", "RemoveTagsFromCertificate"},
-	"autoscaling:autoScalingGroup":       {"CreateOrUpdateTags", "DeleteTags"},
-	"cloudwatch:alarm":                   {"TagResource", "UntagResource"},
-	"dlm:policy":                         {"TagResource", "UntagResource"},
-	"ec2:vpc":                            {"CreateTags", "DeleteTags"},
-	"elasticloadbalancing:listener":      {"AddTags", "RemoveTags"},
-	"elasticloadbalancing:listener-rule": {"AddTags", "RemoveTags"},
-	"elasticloadbalancing:loadbalancer":  {"AddTags", "RemoveTags"},
-	"elasticloadbalancing:targetgroup":   {"AddTags", "RemoveTags"},
-	"elasticloadbalancing:truststore":    {"AddTags", "RemoveTags"},
-	"iam:instance-profile":               {"TagInstanceProfile", "UntagInstanceProfile"},
-	"kms:key":                            {"TagResource", "UntagResource"},
-	"rbin:rule":                          {"TagResource", "UntagResource"},
-	"rds:pg":                             {"AddTagsToResource", "RemoveTagsFromResource"},
-	"rds:subgrp":                         {"AddTagsToResource", "RemoveTagsFromResource"},
-	"route53:healthcheck":                {"ChangeTagsForResource", "ChangeTagsForResource"},
-	"route53:hostedzone":                 {"ChangeTagsForResource", "ChangeTagsForResource"},
-	"s3:accesspoint":                     {"TagResource", "UntagResource"},
-	"s3:bucket":                          {"PutBucketTagging", "PutBucketTagging"},
-	"s3:job":                             {"PutJobTagging", "PutJobTagging"},
-	"logs:log-group":                     {"TagResource", "UntagResource"},
-	"sns":                                {"TagResource", "UntagResource"},
-	"sqs":                                {"TagQueue", "UntagQueue"},
-	"secretsmanager:secret":              {"TagResource", "UntagResource"},
-	"ssm:parameter":                      {"AddTagsToResource", "RemoveTagsFromResource"},
+// taggableFiles returns the scenarios that create tagged resources, of this package and of the services' folders.
+func taggableFiles() (texts []string) {
+	for _, name := range append(must(filepath.Glob("../service/*/testdata/taggable.txt")), "testdata/taggable.txt") {
+		texts = append(texts, string(must(os.ReadFile(name))))
+	}
+	return texts
+}
+
+// readTaggable reads their lines "# tagged TYPE TAG-ACTION UNTAG-ACTION" and "# exempt TYPES REASON".
+func readTaggable() (taggable map[string][2]string, exempt map[string]bool) {
+	taggable, exempt = map[string][2]string{}, map[string]bool{"tag": true}
+	for line := range strings.Lines(strings.Join(taggableFiles(), "")) {
+		if f := strings.Fields(line); strings.HasPrefix(line, "# tagged ") {
+			taggable[f[2]] = [2]string{f[3], f[4]}
+		} else if strings.HasPrefix(line, "# exempt ") {
+			for kind := range strings.SplitSeq(f[2], ",") {
+				exempt[kind] = true
+			}
+		}
+	}
+	return taggable, exempt
 }
 
 func TestNoKindIsMissingFromTheTaggingAPI(t *testing.T) {
-	covered := map[string]bool{
-		"tag": true, "autoscaling:launchconfiguration": true, "sns:subscription": true, // these have no tags
-		"sns:topic": true, "sqs:queue": true, // their ARNs have no type
-		"rds:dbsubnetgroup": true, "rds:dbparametergroup": true, // their ARNs have other types
-		"rds:dbinstance": true, "rds:dbsnapshot": true, "rds:dbbackup": true, // they need guests, and share the groups' code
-	}
+	taggable, covered := readTaggable()
 	for kind := range taggable {
 		service, _, _ := strings.Cut(kind, ":")
 		covered[service], covered[strings.ToLower(strings.ReplaceAll(kind, "log-group", "loggroup"))] = true, true
@@ -89,10 +79,6 @@ func TestNoKindIsMissingFromTheTaggingAPI(t *testing.T) {
 // createTaggable creates one resource of each type, with the tag env=prod.
 func (r *accessRig) createTaggable() {
 	ctx, key, value := r.t.Context(), aws.String("env"), aws.String("prod")
-	text, err := os.ReadFile("testdata/taggable.txt")
-	r.ok(text, err)
-	scenarios, err := compat.Parse("taggable.txt", string(text))
-	r.ok(scenarios, err)
 	signer, err := rsa.GenerateKey(rand.Reader, 2048)
 	r.ok(signer, err)
 	world := &compat.World{
@@ -103,7 +89,10 @@ func (r *accessRig) createTaggable() {
 			return compat.Account{ID: r.account, Root: compat.Credentials{ID: k.AccessKeyID, Secret: k.SecretAccessKey}}, err
 		},
 	}
-	r.ok(nil, compat.Run(ctx, world, &compat.SDK{HTTP: http.DefaultClient, Clock: time.Now}, &scenarios[0]))
+	for _, text := range taggableFiles() {
+		scenarios := must(compat.Parse("taggable.txt", text))
+		r.ok(nil, compat.Run(ctx, world, &compat.SDK{HTTP: http.DefaultClient, Clock: time.Now}, &scenarios[0]))
+	}
 	r.ok(r.jobs.CreateAccessPoint(ctx, &s3control.CreateAccessPointInput{
 		AccountId: &r.account, Name: key, Bucket: aws.String("data"), Tags: []control.Tag{{Key: key, Value: value}},
 	}))
@@ -156,6 +145,7 @@ func TestTheTaggingAPIReachesEveryKind(t *testing.T) {
 	t.Parallel()
 	r := startAccess(t)
 	r.createTaggable()
+	taggable, _ := readTaggable()
 	var key admin.RootKey
 	r.ok(nil, r.cluster.Nodes[0].Admin.Do(t.Context(), "POST", "/v1/accounts", admin.NewAccount{Name: "other"}, &key))
 	other, denied := r.root, r.fails("AccessDeniedException")

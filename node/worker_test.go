@@ -12,7 +12,6 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/internal/supervise"
-	"hive/node"
 	"hive/node/admin"
 	"hive/node/diagnosis"
 	"hive/node/testcluster"
@@ -32,7 +31,7 @@ func TestEveryNodeReportsAQuarantine(t *testing.T) {
 			supervise.Go(ctx, "courier", func() { panic("lost") })
 			return &SendParcelOutput{}, nil
 		})
-	c := testcluster.Start(t, 2, func(service.Env) node.Service { return parcels })
+	c := testcluster.Start(t, 2, func(service.Env) service.Definition { return parcels })
 	c.ExpectPanics.Store(true)
 	root := rootOf(t, c)
 	root.Endpoint, root.Region = endpoint(c), testcluster.Region

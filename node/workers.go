@@ -5,11 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"hive/fsm"
 	"hive/index"
 	"hive/internal/reconcile"
 	"hive/net/health"
 	"hive/node/bootstrap"
 	"hive/node/cluster"
+	"hive/node/internal/follow"
 	"hive/node/systemd"
 )
 
@@ -51,6 +53,9 @@ func (d *daemon) workerTable() []worker {
 			restartable("link-mtu", reconcile.Loop{
 				Name: "link-mtu", Log: d.log, Interval: 10 * time.Second, Reconcile: d.publishMTU,
 			}.Run),
+			restartable("lan-addresses",
+				follow.Loop("lan-addresses", d.control, d.log, d.publishLANAddresses, fsm.Subnets).Run).after(replayed),
+			restartable("disk-space", d.space.Run),
 			restartable("traces", d.traces.Run),
 			restartable("clock", d.timesync.Run),
 			restartable("discovery", d.monitor.AnswerDiscovery),

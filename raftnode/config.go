@@ -71,6 +71,10 @@ type Snapshots struct {
 	// whose newest snapshot is damaged, can do without it.
 	Trailing uint64
 	Retain   int // how many are kept
+	// LogBytes is the most that the entries behind a snapshot may take. The default depends on the disk.
+	LogBytes int64
+	// Recent is how long entries stay within that limit even if the state is much smaller, so that backups can read them.
+	Recent time.Duration
 }
 
 func (c *Config) defaults() {
@@ -95,6 +99,7 @@ func (c *Config) defaults() {
 	set(&c.Timing.RPC, 5*time.Second)
 	set(&c.Timing.Disk, 2*time.Second)
 	set(&c.Snapshots.Interval, 30*time.Second)
+	set(&c.Snapshots.Recent, time.Minute)
 	if c.Class == fsm.Index {
 		set(&c.patience, applyWithin)
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
 
 	"hive/fsm"
@@ -206,22 +205,17 @@ func (g *Group) openLog(known, journal bool) error {
 	if err := checkLogFile(path, known); err != nil {
 		return err
 	}
-	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path: path, MsgpackUseNewTimeFormat: true,
-		BoltOptions: &bbolt.Options{
-			NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, Timeout: time.Second,
-			InitialMmapSize: 1 << 30, // address space, so that an append never waits for readers to map it anew
-		},
-	})
+	g.file = &logFile{path: path}
+	err := g.file.open()
 	if errors.Is(err, bbolterrors.ErrTimeout) {
 		err = ErrInUse
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", fileLog, err)
 	}
-	g.store = newLogStore(bolt, g.cfg.FS, g.cfg.Dir)
+	g.store = newLogStore(g.file, g.cfg.FS, g.cfg.Dir)
 	g.store.disk, g.store.fail, g.store.announce, g.store.upgraded = g.disk, g.fail, g.writeMarker, g.cfg.Upgraded
-	if err := errors.Join(g.store.load(journal), syncDir(g.cfg.Dir)); err != nil {
+	if err := errors.Join(g.store.load(journal), os.RemoveAll(path+compactSuffix), syncDir(g.cfg.Dir)); err != nil {
 		return errors.Join(fmt.Errorf("%s: %w; %s", fileLog, err, remedy), g.store.release())
 	}
 	return nil
@@ -279,7 +273,7 @@ func (s *logStore) load(journal bool) error {
 			return err
 		}
 	}
-	var term uint64
+	term, opened := uint64(0), time.Now()
 	for i := first; i <= s.last && first > 0; i++ {
 		var l raft.Log
 		if err := s.readLog(i, &l); errors.Is(err, raft.ErrLogNotFound) {
@@ -291,6 +285,7 @@ func (s *logStore) load(journal bool) error {
 			return fmt.Errorf("%w: term of entry %d", ErrLogCorrupt, i)
 		}
 		term = l.Term
+		s.sizes.add(opened, &l)
 		if l.Type == raft.LogConfiguration {
 			s.noteConfig(config{i, raft.DecodeConfiguration(l.Data)})
 		}

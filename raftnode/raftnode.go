@@ -30,6 +30,7 @@ type Group struct {
 	former  tombstone // of this node's deleted replica, or zero
 	whole   bool      // the state was not built again
 	store   *logStore
+	file    *logFile // of store
 	snaps   *raft.FileSnapshotStore
 	machine *fsm.Machine
 	applier *applier
@@ -40,6 +41,8 @@ type Group struct {
 	ready   chan struct{} // closed when View may show the state: see nowReady
 	live    *live         // set before started is closed
 	lease   lease
+
+	stateBytes atomic.Int64 // see StateBytes
 
 	rebuilds   int                   // guarded by applier.applying
 	rebuilding atomic.Pointer[error] // why the state is being built again
@@ -208,7 +211,7 @@ func (g *Group) start(ctx context.Context, conns *streams) (*live, error) {
 	close(g.started)
 	for _, loop := range []func(*live){
 		g.followLeadership, l.outbox.run, l.lead.run, l.ask.run, l.tellAll.run, l.askTell.run, g.announceCommits,
-		g.becomeReady, g.hearAll, g.keepMarks, g.mendState, g.moveEntries, g.spaceSnapshots,
+		g.becomeReady, g.hearAll, g.keepMarks, g.mendState, g.moveEntries, g.reclaimSpace,
 	} {
 		l.wg.Go(func() { loop(l) })
 	}

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -43,6 +44,7 @@ type logStore struct {
 	upgraded func() bool // see Config.Upgraded
 
 	young young // entries that bolt does not have yet
+	sizes logSizes
 
 	configMu sync.Mutex // guards what is below: it is asked for while a write hangs
 	// configs are the last two memberships in the log or before it: raft tells their indices to nobody.
@@ -201,6 +203,7 @@ func (s *logStore) append(logs []*raft.Log) error {
 		return err
 	}
 	s.last = logs[len(logs)-1].Index
+	s.sizes.add(time.Now(), logs...)
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
 			s.noteConfig(config{l.Index, raft.DecodeConfiguration(l.Data)})

@@ -65,7 +65,7 @@ func (k *Control) isPoint(arn *string) bool {
 
 func controlTag(t fsm.Tag) control.Tag { return control.Tag{Key: &t.Key, Value: &t.Value} }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (k *Control) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
 	for id, x := range fsm.TaggedResources(v, owner) {
 		if strings.HasPrefix(id, bucketARN("")) {
@@ -77,7 +77,7 @@ func (k *Control) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (k *Control) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	if _, err := controlTags(operation.Each(change.Add, controlTag)); err != nil {
 		return err

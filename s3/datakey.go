@@ -138,16 +138,14 @@ func (s *Service) mayUse(ctx context.Context, sc objectScope, c *fsm.Crypt, x *f
 	}
 	if x != nil {
 		use.Key = s.keyScope(x.Account).ARN("key/" + string(x.ID))
-		if x.Deletion != 0 {
+		switch x.Fault() {
+		case fsm.KeyPendingDeletion:
 			return pendingKMSKey.says(use.Key + " is pending deletion.")
-		}
-		if !x.Symmetric() {
+		case fsm.KeyNotSymmetric:
 			return wrongKMSKey.says(use.Key + " is not a symmetric encryption key.")
-		}
-		if x.PendingImport() {
+		case fsm.KeyPendingImport:
 			return pendingKMSKey.says(use.Key + " is pending import.")
-		}
-		if x.Disabled {
+		case fsm.KeyDisabled:
 			return disabledKMSKey.says(use.Key + " is disabled.")
 		}
 	}

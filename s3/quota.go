@@ -54,6 +54,15 @@ func (s *Service) byteLimits(ctx context.Context, sc scope, w growth) (limits *f
 	var span fsm.Span
 	if key.quota.Account == fsm.NoLimit {
 		span = fsm.BucketSpan(w.bucket)
+	} else if s.cfg.OtherBytes != nil {
+		err := s.inTime(ctx, func(ctx context.Context) error {
+			other, err := s.cfg.OtherBytes(ctx, key.Owner)
+			key.quota.Account = reduced(key.quota.Account, other)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
 	err = s.route(ctx, w.id, func(ctx context.Context, own index.Group) error {
 		groups, err := s.cfg.Router.Groups(span)

@@ -66,6 +66,8 @@ type Config struct {
 	Notify  notify.SendFunc
 	// MayUseKey reports whether the service may use a KMS key on behalf of a caller.
 	MayUseKey func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
+	// OtherBytes returns what other services store under an account's quota of bytes. It may be nil.
+	OtherBytes func(context.Context, fsm.AccountID) (int64, error)
 }
 
 // Service implements the operations of S3. Its methods have their names; see awsd/api/s3api.

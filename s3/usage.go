@@ -181,6 +181,16 @@ func (s *Service) totalUsage(ctx context.Context, groups []index.Group, q usageR
 	return moved.plus(rest), err
 }
 
+// MeteredBytes returns the bytes of those buckets of an account that are under a quota.
+func (s *Service) MeteredBytes(ctx context.Context, account fsm.AccountID) (int64, error) {
+	groups, err := s.cfg.Router.Groups(fsm.Span{})
+	if err != nil {
+		return 0, err
+	}
+	used, err := s.totalUsage(ctx, groups, usageRequest{Bucket: "+", Owner: account}) // no bucket has this name
+	return used.Account, err
+}
+
 func filling(g index.Group) bool { return g.Source != "" }
 
 type countResponse struct {

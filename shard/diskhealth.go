@@ -25,8 +25,9 @@ type Health struct {
 	// counted them.
 	Unmendable int
 	// Rotten is the number of this node's shards that do not match their checksum and are not yet mended.
-	Rotten int
-	Disks  []DiskHealth
+	Rotten  int
+	Disks   []DiskHealth
+	Overdue []Overdue
 }
 
 // DiskHealth is the condition of one disk of this node.
@@ -44,7 +45,7 @@ type DiskHealth struct {
 
 // Health describes this node only. It does not wait for a disk that hangs.
 func (s *Store) Health() Health {
-	h := Health{Refuses: s.local.refuses(), Repairing: s.local.wounded()}
+	h := Health{Refuses: s.local.refuses(), Repairing: s.local.wounded(), Overdue: s.overdue()}
 	s.repair.mu.Lock()
 	h.Repair, h.Unmendable = s.repair.full, len(s.repair.lost)
 	s.repair.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -76,24 +77,27 @@ func PrepareDisk(fsys vfs.FS, dir string, node fsm.NodeID, id string) error {
 	if err != nil {
 		return err
 	}
-	const draft = identityName + ".new"
-	if slices.Contains(names, draft) {
-		if err := fsys.Remove(dir + "/" + draft); err != nil {
-			return err
-		}
+	return replaceFile(fsys, dir+"/"+identityName, text)
+}
+
+// replaceFile durably replaces a file by one line.
+func replaceFile(fsys vfs.FS, name string, line []byte) error {
+	draft := name + ".new"
+	if err := fsys.Remove(draft); err != nil && !vfs.IsNotExist(err) {
+		return err
 	}
-	f, err := fsys.Create(dir + "/" + draft)
+	f, err := fsys.Create(draft)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteAt(append(text, '\n'), 0)
+	_, err = f.WriteAt(append(line, '\n'), 0)
 	if err := errors.Join(err, f.Datasync(), f.Close()); err != nil {
 		return err
 	}
-	if err := fsys.Rename(dir+"/"+draft, dir+"/"+identityName); err != nil {
+	if err := fsys.Rename(draft, name); err != nil {
 		return err
 	}
-	return fsys.SyncDir(dir)
+	return fsys.SyncDir(filepath.Dir(name))
 }
 
 func readIdentity(fsys vfs.FS, dir string) (out identity, err error) {

@@ -29,6 +29,7 @@ func (s *Store) Run(ctx context.Context) error {
 	wg.Go(func() { s.repairWhenWounded(ctx) })
 	wg.Go(func() { s.watchLost(ctx) })
 	wg.Go(func() { s.onSchedule(ctx) })
+	wg.Go(func() { s.keepSchedule(ctx) })
 	<-ctx.Done()
 	return s.local.wait(context.WithoutCancel(ctx), func() error { wg.Wait(); return nil })
 }
@@ -148,25 +149,5 @@ func (s *Store) pauseRepair(ctx context.Context, wait time.Duration) bool {
 		return pause(ctx, tendEvery)
 	case <-ctx.Done():
 		return false
-	}
-}
-
-// onSchedule scrubs and collects orphans.
-func (s *Store) onSchedule(ctx context.Context) {
-	scrub, orphans := s.cfg.Now().Add(s.cfg.ScrubEvery), s.cfg.Now().Add(orphansEvery)
-	for pause(ctx, time.Minute) {
-		now := s.cfg.Now()
-		if s.returned.Swap(false) || now.After(orphans) {
-			_, err := s.CollectOrphans(ctx)
-			s.complain("orphan collection", err)
-			_, err = s.Leave(ctx)
-			s.complain("shard slot handoff", err)
-			orphans = now.Add(orphansEvery)
-		}
-		if now.After(scrub) {
-			_, err := s.Scrub(ctx)
-			s.complain("scrub", err)
-			scrub = now.Add(s.cfg.ScrubEvery)
-		}
 	}
 }

@@ -35,14 +35,17 @@ type scrubbing struct {
 
 // Scrub reads every record of this node and compares it with its checksum. It also checks that this node has its shards
 // of all live blobs. It mends rotten and missing shards.
-func (s *Store) Scrub(ctx context.Context) (ScrubReport, error) {
+func (s *Store) Scrub(ctx context.Context) (ScrubReport, error) { return s.scrub(ctx, nil) }
+
+// scrub skips the segments that an interrupted scrub has verified.
+func (s *Store) scrub(ctx context.Context, verified map[string]uint32) (ScrubReport, error) {
 	p := &s.repair.scrub
 	s.progress(p, func(p *Progress) { *p = Progress{What: "scrub", Running: true, Began: s.cfg.Now()} })
 	defer s.progress(p, func(p *Progress) { p.Running = false })
 	c := &scrubbing{s: s, limit: newThrottle(s.cfg.repairRate), spoiled: map[slot]int64{}, wanted: map[ID]bool{}, hints: map[slot]bool{}}
 	var err error
 	for _, d := range s.local.served() {
-		err = errors.Join(err, d.each(func(seg *segment) error { return c.segment(ctx, d, seg) }))
+		err = errors.Join(err, c.disk(ctx, d, verified[d.Dir+d.ID]))
 	}
 	if err == nil {
 		err = c.live(ctx)
@@ -57,6 +60,7 @@ func (s *Store) Scrub(ctx context.Context) (ScrubReport, error) {
 	if err := c.countMended(ctx); err != nil {
 		return c.report, fmt.Errorf("scrub: %w", err)
 	}
+	s.schedule.update(func(t *timetable) { t.Scrubbed, t.Verified = s.cfg.Now(), nil })
 	r := c.report
 	s.log.Info("scrub done", "records", r.Records, "bytes", r.Bytes, "rotten", r.Rotten,
 		"missing", r.Missing, "mended", r.Mended, "failed", r.Failed, "orphans", r.Orphans)
@@ -101,6 +105,25 @@ func (d *disk) isRotten(s slot) bool {
 	defer d.mu.RUnlock()
 	_, bad := d.rotten[s]
 	return bad
+}
+
+// disk verifies a disk's segments from a number on. Damage stops the recorded progress, because a restart forgets it.
+func (c *scrubbing) disk(ctx context.Context, d *drive, from uint32) error {
+	rotten := c.report.Rotten
+	return d.each(func(seg *segment) error {
+		if seg.number < from {
+			return nil
+		}
+		if c.report.Rotten == rotten {
+			c.s.schedule.update(func(t *timetable) {
+				if t.Verified == nil {
+					t.Verified = map[string]uint32{}
+				}
+				t.Verified[d.Dir+d.ID] = seg.number
+			})
+		}
+		return c.segment(ctx, d, seg)
+	})
 }
 
 // segment verifies the live records of a segment.

@@ -54,6 +54,7 @@ type Config struct {
 	// OrphanAfter is the age at which a shard without a record is deleted; 24 h. No write may take longer.
 	OrphanAfter time.Duration
 	ScrubEvery  time.Duration // interval of the scrubs; 7 days
+	Schedule    string        // file that has the times of the periodic work; "" for none
 	// RepairRate returns the bytes per second at which this node rebuilds, moves or scrubs shards; 64 MiB if nil or 0.
 	RepairRate func() int64
 }
@@ -121,6 +122,7 @@ type Store struct {
 	clients  activity
 
 	reminders reminders
+	schedule  schedule
 
 	background sync.WaitGroup // cleaning up after failed requests
 	stop       context.CancelFunc
@@ -149,6 +151,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if err := s.openDisks(); err != nil {
 		return nil, err
 	}
+	s.loadSchedule()
 	return s, nil
 }
 

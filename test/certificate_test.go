@@ -247,7 +247,8 @@ func TestACMEWithPebble(t *testing.T) {
 	op.run(acme+" --challenge http-01 --http-port 5002", "renewed by ACME")
 	awaitCertificate(t, c, certifiedName, ca.root)
 	op.run("metrics", "hive_acme_failed_orders 0")
-	op.run(acme, "dns-01")
+	op.run(acme, "http-01") // and its port stays too
+	op.run(acme+" --challenge dns-01", "dns-01")
 	awaitCertificate(t, c, "bucket.s3."+certifiedName, ca.root)
 	ordersForAccounts(t, follower, ca)
 

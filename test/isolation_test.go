@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -30,30 +31,27 @@ import (
 //	tells Name: why         an answer that does, as AWS's
 //	refuses Name with Code: why   a code that is not one of foreignCodes
 //	refuses all with Code: why    an operation that always fails
+//
+// A service can have such a file in its own folder, with further kinds of lines:
+//
+//	codes service REGEXP          its foreignCodes
+//	names Name...                 names that differ between the accounts
+//	create service Operation JSON [-> Name=Path...]   a step that runs after those of tenantOf
 const isolationCalls = "testdata/isolation.txt"
 
 // foreignCodes has the errors for resources that an account does not have or may not access.
 var foreignCodes = map[string]*regexp.Regexp{
-	"s3":             regexp.MustCompile(`^(AccessDenied|NoSuchUpload|Forbidden)$`),
-	"s3control":      regexp.MustCompile(`^(AccessDenied|NoSuchJobException)$`),
-	"iam":            regexp.MustCompile(`^(NoSuchEntity|AccessDenied)$`),
-	"sts":            regexp.MustCompile(`^(AccessDenied|InvalidAuthorizationMessageException)$`),
-	"ec2":            regexp.MustCompile(`^(Invalid\w+\.NotFound|InvalidConversionTaskId|NatGatewayNotFound|InvalidPlacementGroup\.Unknown)$`),
-	"ebs":            regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
-	"route53":        regexp.MustCompile(`^(NoSuch(HostedZone|Change|HealthCheck|DelegationSet)|InvalidVPCId)$`),
-	"acm":            regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
-	"secretsmanager": regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
-	"logs":           regexp.MustCompile(`^(AccessDeniedException|ResourceNotFoundException)$`),
-	"rds":            regexp.MustCompile(`^(AccessDenied|InvalidSubnet|DB(Instance|InstanceAutomatedBackup|SubnetGroup|ParameterGroup)NotFound(Fault)?)$`),
-	"sns":            regexp.MustCompile(`^(AuthorizationError|NotFound|ResourceNotFound)$`),
-	"sqs":            regexp.MustCompile(`^(AccessDenied|AWS.SimpleQueueService.NonExistentQueue|ResourceNotFoundException)$`),
-	"kms":            regexp.MustCompile(`^(NotFoundException|AccessDeniedException)$`),
-	"ssm":            regexp.MustCompile(`^(ParameterNotFound|InvalidResourceId)$`),
-	"cloudwatch":     regexp.MustCompile(`^(AccessDenied|ResourceNotFound(Exception)?)$`),
-	"autoscaling":    regexp.MustCompile(`^ValidationError$`),
-	"dlm":            regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
-	"rbin":           regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
-	"tagging":        regexp.MustCompile(`^AccessDeniedException$`), "cloudtrail": regexp.MustCompile(`^$`),
+	"s3":          regexp.MustCompile(`^(AccessDenied|NoSuchUpload|Forbidden)$`),
+	"s3control":   regexp.MustCompile(`^(AccessDenied|NoSuchJobException)$`),
+	"iam":         regexp.MustCompile(`^(NoSuchEntity|AccessDenied)$`),
+	"sts":         regexp.MustCompile(`^(AccessDenied|InvalidAuthorizationMessageException)$`),
+	"ec2":         regexp.MustCompile(`^(Invalid\w+\.NotFound|InvalidConversionTaskId|NatGatewayNotFound|InvalidPlacementGroup\.Unknown)$`),
+	"ebs":         regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
+	"route53":     regexp.MustCompile(`^(NoSuch(HostedZone|Change|HealthCheck|DelegationSet)|InvalidVPCId)$`),
+	"kms":         regexp.MustCompile(`^(NotFoundException|AccessDeniedException)$`),
+	"autoscaling": regexp.MustCompile(`^ValidationError$`),
+	"rbin":        regexp.MustCompile(`^(ResourceNotFoundException|AccessDeniedException)$`),
+	"tagging":     regexp.MustCompile(`^AccessDeniedException$`), "cloudtrail": regexp.MustCompile(`^$`),
 	"elasticloadbalancing": regexp.MustCompile(`^(AccessDenied|(LoadBalancer|Listener|Rule|TargetGroup|Subnet|Certificate|TrustStore|CaCertificatesBundle|RevocationContent)NotFound)$`),
 	"ec2-instance-connect": regexp.MustCompile(`^EC2InstanceNotFoundException$`),
 }
@@ -63,6 +61,7 @@ type probe struct {
 	service, op, input string
 	names              []string // names of an account's resources in the input
 	may                map[string]allowed
+	codes              *regexp.Regexp
 }
 
 // allowed is an exception for one name.
@@ -75,12 +74,42 @@ var (
 	exception   = regexp.MustCompile(`^\t(answers|tells|refuses) (\w+)(?: with ([\w.]+))?: (.+)$`)
 )
 
-func readProbes(t *testing.T) (all []probe) {
-	t.Helper()
-	raw, err := os.ReadFile(isolationCalls)
+// isolationTable is the content of all files.
+type isolationTable struct {
+	codes map[string]*regexp.Regexp
+	names []string
+	steps []step
+	calls []string
+}
+
+func readIsolation(t *testing.T) *isolationTable {
+	files, err := filepath.Glob("../service/*/" + isolationCalls)
 	must(t, err)
-	for line := range strings.Lines(string(raw)) {
-		line = strings.TrimRight(line, "\n")
+	table := &isolationTable{codes: maps.Clone(foreignCodes)}
+	for _, name := range append([]string{isolationCalls}, files...) {
+		raw, err := os.ReadFile(name)
+		must(t, err)
+		for line := range strings.SplitSeq(string(raw), "\n") {
+			switch words := strings.SplitN(line, " ", 4); words[0] {
+			case "", "#":
+			case "codes":
+				table.codes[words[1]] = regexp.MustCompile(words[2])
+			case "names":
+				table.names = append(table.names, strings.Fields(line)[1:]...)
+			case "create":
+				input, keep, _ := strings.Cut(words[3], " -> ")
+				table.steps = append(table.steps, step{words[1], words[2], input, keep})
+			default:
+				table.calls = append(table.calls, line)
+			}
+		}
+	}
+	return table
+}
+
+func (table *isolationTable) probes(t *testing.T) (all []probe) {
+	t.Helper()
+	for _, line := range table.calls {
 		if m := exception.FindStringSubmatch(line); m != nil {
 			p := all[len(all)-1]
 			if m[2] == "all" {
@@ -102,7 +131,7 @@ func readProbes(t *testing.T) (all []probe) {
 		if len(words) != 3 || !json.Valid([]byte(words[2])) {
 			t.Fatalf("%s: %q is no call", isolationCalls, line)
 		}
-		p := probe{service: words[0], op: words[1], input: words[2], may: map[string]allowed{}}
+		p := probe{service: words[0], op: words[1], input: words[2], may: map[string]allowed{}, codes: table.codes[words[0]]}
 		for _, name := range placeholder.FindAllString(p.input, -1) {
 			if name = name[1:]; name[0] < 'a' && !slices.Contains(p.names, name) {
 				p.names = append(p.names, name)
@@ -128,7 +157,8 @@ func reads(op string) bool {
 
 // isolated checks that no call by one account reveals or changes anything of another.
 func isolated(t *testing.T, c *rig.Cluster) {
-	probes := readProbes(t)
+	table := readIsolation(t)
+	probes := table.probes(t)
 	for _, op := range answeredOps(t) {
 		if !slices.ContainsFunc(probes, func(p probe) bool { return p.service+" "+p.op == op }) {
 			t.Errorf("%s is answered, and %s does not call it", op, isolationCalls)
@@ -140,7 +170,7 @@ func isolated(t *testing.T, c *rig.Cluster) {
 	furnished := func(name string, w **tenantWorld) func() error {
 		account, k := tenant(t, c.Nodes[0], "isolated-"+name)
 		return func() (err error) {
-			*w, err = tenantOf(soon(t), c.Nodes, k, account, name, shared)
+			*w, err = tenantOf(soon(t), c.Nodes, k, account, name, shared, table)
 			return err
 		}
 	}
@@ -244,7 +274,7 @@ func (x *intrusion) try(from *tenantWorld, p probe, foreign string) {
 		x.Errorf("%s: %v", what, err)
 	case err == nil && may.answer == "":
 		x.Errorf("%s was done: %.300s", what, out)
-	case err != nil && (may.answer != "" || may.code != got) && (may.code != "" || !foreignCodes[p.service].MatchString(got)):
+	case err != nil && (may.answer != "" || may.code != got) && (may.code != "" || !p.codes.MatchString(got)):
 		x.Errorf("%s is refused by %v", what, err)
 	}
 	if err != nil && (strings.HasSuffix(got, "NotFound") || got == "NoSuchEntity") && !strings.Contains(err.Error(), lastPart(value)) {

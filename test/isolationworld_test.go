@@ -26,29 +26,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/acm"
-	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
-	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
-	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
-	"github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs"
-	"github.com/aws/aws-sdk-go-v2/service/dlm"
-	"github.com/aws/aws-sdk-go-v2/service/ebs"
-	"github.com/aws/aws-sdk-go-v2/service/ec2instanceconnect"
-	"github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
-	"github.com/aws/aws-sdk-go-v2/service/iam"
-	"github.com/aws/aws-sdk-go-v2/service/kms"
-	"github.com/aws/aws-sdk-go-v2/service/rbin"
-	"github.com/aws/aws-sdk-go-v2/service/rds"
-	"github.com/aws/aws-sdk-go-v2/service/resourcegroupstaggingapi"
-	"github.com/aws/aws-sdk-go-v2/service/route53"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/aws-sdk-go-v2/service/s3control"
-	"github.com/aws/aws-sdk-go-v2/service/secretsmanager"
-	"github.com/aws/aws-sdk-go-v2/service/sns"
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/aws/aws-sdk-go-v2/service/ssm"
-	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"golang.org/x/crypto/ssh"
 
 	"hive/test/compat"
@@ -65,33 +44,15 @@ type tenantWorld struct {
 
 // sdkClients returns one client for each service. They never retry.
 func sdkClients(n *rig.Node, k key) map[string]any {
-	cred, at := credentials.NewStaticCredentialsProvider(k.id, k.secret, ""), aws.String(n.Endpoint())
-	return map[string]any{
-		"ec2":                  ec2Client(n, k),
-		"s3":                   s3.New(s3.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}, UsePathStyle: true}),
-		"s3control":            s3control.New(s3control.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: withoutAccount{}}),
-		"iam":                  iam.New(iam.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"sts":                  sts.New(sts.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"ebs":                  ebs.New(ebs.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"route53":              route53.New(route53.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"cloudtrail":           cloudtrail.New(cloudtrail.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"kms":                  kms.New(kms.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"ssm":                  ssm.New(ssm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"cloudwatch":           cloudwatch.New(cloudwatch.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"dlm":                  dlm.New(dlm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"secretsmanager":       secretsmanager.New(secretsmanager.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"logs":                 cloudwatchlogs.New(cloudwatchlogs.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"rds":                  rds.New(rds.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"sns":                  sns.New(sns.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"sqs":                  sqs.New(sqs.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"acm":                  acm.New(acm.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"rbin":                 rbin.New(rbin.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"ec2-instance-connect": ec2instanceconnect.New(ec2instanceconnect.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"autoscaling":          autoscaling.New(autoscaling.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"elasticloadbalancing": elasticloadbalancingv2.New(elasticloadbalancingv2.Options{Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
-		"tagging": resourcegroupstaggingapi.New(resourcegroupstaggingapi.Options{
-			Region: rig.Region, BaseEndpoint: at, Credentials: cred, Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{}}),
+	cfg := aws.Config{
+		Region: rig.Region, BaseEndpoint: aws.String(n.Endpoint()), HTTPClient: wholeBodies{},
+		Credentials: credentials.NewStaticCredentialsProvider(k.id, k.secret, ""),
+		Retryer:     func() aws.Retryer { return aws.NopRetryer{} },
 	}
+	all := compat.Clients(cfg)
+	cfg.HTTPClient = withoutAccount{}
+	all["ec2"], all["s3control"] = ec2Client(n, k), s3control.NewFromConfig(cfg)
+	return all
 }
 
 // withoutAccount removes the account from the host name. The client of S3 Control puts it there, but the nodes are
@@ -196,13 +157,13 @@ func sharedValues(t *testing.T) map[string]string {
 type step struct{ service, op, input, keep string }
 
 // tenantOf creates one resource of every kind in an account.
-func tenantOf(ctx context.Context, nodes []*rig.Node, k key, account, name string, shared map[string]string) (*tenantWorld, error) {
+func tenantOf(ctx context.Context, nodes []*rig.Node, k key, account, name string, shared map[string]string, table *isolationTable) (*tenantWorld, error) {
 	w := &tenantWorld{who: "root of " + name, clients: sdkClients(nodes[0], k), shared: shared, has: map[string]string{"Account": account, "Password": "Correct-Horse-9-" + name}}
-	for _, kind := range []string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "Parameter", "LastParameter", "Secret", "QueueName", "DeadName", "TopicName", "LogGroup", "Database", "DBSubnets", "DBParameters", "KeyAlias", "Alarm", "ScalingGroup", "Balancer", "Targets"} {
+	for _, kind := range append([]string{"User", "Bare", "Group", "Role", "Profile", "Certificate", "Alias", "Bucket", "AccessPoint", "KeyName", "Token", "TemplateName", "KeyAlias", "ScalingGroup", "Balancer", "Targets"}, table.names...) {
 		w.has[kind] = "isolated-" + strings.ToLower(kind) + "-" + name
 	}
 	w.has["Source"] = w.has["Bucket"]
-	for _, steps := range [][]step{identitySteps, computeSteps, templateSteps, networkSteps} {
+	for _, steps := range [][]step{identitySteps, computeSteps, templateSteps, networkSteps, table.steps} {
 		for _, s := range steps {
 			if err := w.do(ctx, s); err != nil {
 				return nil, fmt.Errorf("%s: %s %s: %w", w.who, s.op, s.input, err)
@@ -379,7 +340,7 @@ var computeSteps = []step{
 
 const oneDay = `"RetentionPeriod":{"RetentionPeriodValue":1,"RetentionPeriodUnit":"DAYS"}`
 
-// templateSteps create launch templates and parameters.
+// templateSteps create launch templates, and what services make of EC2's resources.
 var templateSteps = []step{
 	{"ec2", "CreateLaunchTemplate", `{"LaunchTemplateName":"$TemplateName","LaunchTemplateData":{"ImageId":"$Image","InstanceType":"t2.nano"}}`, "Template=LaunchTemplate.LaunchTemplateId"},
 	{"ec2", "CreateLaunchTemplateVersion", `{"LaunchTemplateId":"$Template","LaunchTemplateData":{"InstanceType":"t2.nano"}}`, ""},
@@ -396,16 +357,11 @@ var templateSteps = []step{
 		"Grant=GrantId GrantToken=GrantToken"},
 	{"kms", "CreateAlias", `{"AliasName":"alias/$KeyAlias","TargetKeyId":"$Key"}`, ""},
 	{"kms", "Encrypt", `{"KeyId":"$Key","Plaintext":"eA=="}`, "Ciphertext=CiphertextBlob"},
-	{"ssm", "PutParameter", `{"Name":"$Parameter","Value":"$Parameter","Type":"String"}`, ""},
-	{"cloudwatch", "PutMetricAlarm", `{"AlarmName":"$Alarm","Namespace":"Shop","MetricName":"Orders","Statistic":"Sum","Period":60,"EvaluationPeriods":1,"Threshold":1,"ComparisonOperator":"LessThanThreshold"}`, ""},
-	{"cloudwatch", "DescribeAlarms", `{}`, "AlarmArn=MetricAlarms.0.AlarmArn"},
 	{"autoscaling", "CreateAutoScalingGroup", `{"AutoScalingGroupName":"$ScalingGroup","MinSize":0,"MaxSize":2,"DesiredCapacity":1,"VPCZoneIdentifier":"$Subnet","LaunchTemplate":{"LaunchTemplateId":"$Template","Version":"1"}}`, ""},
 	{"autoscaling", "CreateLaunchConfiguration", `{"LaunchConfigurationName":"$TemplateName","ImageId":"$Image","InstanceType":"t2.nano"}`, ""},
 	{"autoscaling", "DescribeAutoScalingInstances", `{}`, "LifecycleState:InService=AutoScalingInstances.0.LifecycleState Scaled=AutoScalingInstances.0.InstanceId"},
 	{"autoscaling", "PutScalingPolicy", `{"AutoScalingGroupName":"$ScalingGroup","PolicyName":"policy","AdjustmentType":"ChangeInCapacity","ScalingAdjustment":1}`, "ScalingPolicy=PolicyARN"},
 	{"autoscaling", "PutScalingPolicy", `{"AutoScalingGroupName":"$ScalingGroup","PolicyName":"ahead","PolicyType":"PredictiveScaling","PredictiveScalingConfiguration":{"MetricSpecifications":[{"TargetValue":50,"PredefinedMetricPairSpecification":{"PredefinedMetricType":"ASGCPUUtilization"}}]}}`, ""},
-	{"dlm", "CreateLifecyclePolicy", `{"Description":"backup","State":"DISABLED","ExecutionRoleArn":"$RoleArn","PolicyDetails":{"ResourceTypes":["VOLUME"],"TargetTags":[{"Key":"k","Value":"v"}],"Schedules":[{"Name":"s","CreateRule":{"Interval":24},"RetainRule":{"Count":1}}]}}`, "Lifecycle=PolicyId"},
-	{"dlm", "GetLifecyclePolicy", `{"PolicyId":"$Lifecycle"}`, "LifecycleArn=Policy.PolicyArn"},
 	{"rbin", "CreateRule", `{"ResourceType":"EBS_VOLUME",` + oneDay + `,"ResourceTags":[{"ResourceTagKey":"bin"}]}`, ""},
 	{"rbin", "CreateRule", `{"ResourceType":"EBS_SNAPSHOT",` + oneDay + `,"ResourceTags":[{"ResourceTagKey":"bin"}]}`, ""},
 	{"rbin", "CreateRule", `{"ResourceType":"EC2_IMAGE",` + oneDay + `}`, "Retention=Identifier RetentionArn=RuleArn"},
@@ -431,7 +387,6 @@ var templateSteps = []step{
 	{"elasticloadbalancing", "CreateLoadBalancer", `{"Name":"$Targets","Scheme":"internal","Subnets":["$WebA","$WebB"]}`, "WebArn=LoadBalancers.0.LoadBalancerArn"},
 	{"elasticloadbalancing", "CreateListener", `{"LoadBalancerArn":"$WebArn","Protocol":"HTTPS","Port":443,"Certificates":[{"CertificateArn":"$ServerArn"}],"DefaultActions":[{"Type":"fixed-response","FixedResponseConfig":{"StatusCode":"404"}}]}`, "HTTPSArn=Listeners.0.ListenerArn"},
 	{"elasticloadbalancing", "CreateRule", `{"ListenerArn":"$HTTPSArn","Priority":1,"Conditions":[{"Field":"path-pattern","Values":["/"]}],"Actions":[{"Type":"fixed-response","FixedResponseConfig":{"StatusCode":"404"}}]}`, "PathRuleArn=Rules.0.RuleArn"},
-	{"ssm", "PutParameter", `{"Name":"$LastParameter","Value":"$Parameter","Type":"SecureString"}`, ""},
 }
 
 // networkSteps create a network of the account's own.
@@ -478,24 +433,6 @@ var networkSteps = []step{
 	{"route53", "CreateHostedZone", `{"Name":"last.example","CallerReference":"last"}`, "LastZone=HostedZone.Id"},
 	{"route53", "CreateHealthCheck", `{"CallerReference":"first","HealthCheckConfig":{"Type":"CALCULATED"}}`, "DNSCheck=HealthCheck.Id"},
 	{"route53", "CreateReusableDelegationSet", `{"CallerReference":"first"}`, "Delegation=DelegationSet.Id"},
-	{"secretsmanager", "CreateSecret", `{"Name":"$Secret","SecretString":"$Secret","ClientRequestToken":"the-first-version-of-each-secret"}`, "SecretArn=ARN"},
-	{"secretsmanager", "GetSecretValue", `{"SecretId":"$Secret"}`, ""}, // the first read sets LastAccessedDate
-	{"sqs", "CreateQueue", `{"QueueName":"$DeadName"}`, "DeadQueue=QueueUrl"},
-	{"sqs", "GetQueueAttributes", `{"QueueUrl":"$DeadQueue","AttributeNames":["QueueArn"]}`, "DeadArn=Attributes.QueueArn"},
-	{"sqs", "CreateQueue", `{"QueueName":"$QueueName","Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"$DeadArn\",\"maxReceiveCount\":9}"}}`, "Queue=QueueUrl"},
-	{"sqs", "SendMessage", `{"QueueUrl":"$Queue","MessageBody":"$QueueName"}`, ""},
-	{"sqs", "ReceiveMessage", `{"QueueUrl":"$Queue","VisibilityTimeout":3600}`, "Receipt=Messages.0.ReceiptHandle"},
-	{"logs", "CreateLogGroup", `{"LogGroupName":"$LogGroup"}`, ""},
-	{"logs", "CreateLogStream", `{"LogGroupName":"$LogGroup","LogStreamName":"s"}`, ""},
-	{"logs", "DescribeLogGroups", `{}`, "LogArn=LogGroups.0.LogGroupArn"},
-	{"rds", "CreateDBSubnetGroup", `{"DBSubnetGroupName":"$DBSubnets","DBSubnetGroupDescription":"d","SubnetIds":["$Subnet"]}`, ""},
-	{"rds", "CreateDBParameterGroup", `{"DBParameterGroupName":"$DBParameters","DBParameterGroupFamily":"postgres17","Description":"d"}`, ""},
-	{"rds", "CreateDBInstance", `{"DBInstanceIdentifier":"$Database","Engine":"postgres","DBInstanceClass":"db.t3.nano","AllocatedStorage":5,"MasterUsername":"u","MasterUserPassword":"a-password","DBSubnetGroupName":"$DBSubnets"}`,
-		"DatabaseArn=DBInstance.DBInstanceArn DatabaseID=DBInstance.DbiResourceId"},
-	{"rds", "DescribeDBInstanceAutomatedBackups", `{}`, "DBBackup=DBInstanceAutomatedBackups.0.DBInstanceAutomatedBackupsArn"},
-	{"sns", "CreateTopic", `{"Name":"$TopicName"}`, "Topic=TopicArn"},
-	{"sns", "Subscribe", `{"TopicArn":"$Topic","Protocol":"sqs","Endpoint":"$DeadArn"}`, "Subscription=SubscriptionArn"},
-	{"acm", "ImportCertificate", `{"Certificate":"$pemblob","PrivateKey":"$pemkeyblob"}`, "AcmArn=CertificateArn"},
 	{"ec2", "AllocateAddress", `{}`, "NatElastic=AllocationId"},
 	{"ec2", "AllocateAddress", `{}`, "NatSecond=AllocationId"},
 	{"ec2", "AllocateAddress", `{}`, "NatThird=AllocationId"},

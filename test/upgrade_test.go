@@ -4,8 +4,12 @@ package test
 
 import (
 	"bytes"
+	"context"
+	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -17,6 +21,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hive/test/compat"
 	"hive/test/rig"
 )
 
@@ -27,7 +32,8 @@ func TestARollingUpgradeFromTheLastRelease(t *testing.T) { rollFrom(t, "last") }
 func TestARollingUpgradeFromTheSecondRelease(t *testing.T) { rollFrom(t, "0.2.0") }
 
 // rollFrom upgrades three nodes of a released binary while clients write objects and a guest writes to an encrypted
-// volume. The first two nodes are restarted by hand, so that each mix of versions serves.
+// volume. The first two nodes are restarted by hand, so that each mix of versions serves. From the last release,
+// they are also rolled back once.
 func rollFrom(t *testing.T, version string) {
 	installed := filepath.Join(shortDir(t), "hive")
 	install(t, release(t, version), installed)
@@ -49,21 +55,38 @@ func rollFrom(t *testing.T, version string) {
 	objects.pause = 100 * time.Millisecond
 	objects.start(t, 3)
 
+	var services []*compat.Session
+	if version == "last" {
+		services = beginContracts(t, l.Cluster)
+	}
 	serves := func(step string) {
 		t.Helper()
 		must(t, l.Ready(soon(t)))
 		objects.progress(t, 40)
 		writer.progress(t)
 		nodesReadEachOthersWrites(t, l.Cluster, objects.bucket, step)
+		for _, s := range services {
+			round := s.Round(objects.count())
+			for _, stage := range []string{"use", "grow", "shrink"} {
+				must(t, round.Run(soon(t), stage))
+			}
+		}
 		t.Logf("%s: %d objects and %d blocks", step, objects.count(), writer.count(t))
 	}
 	serves("released")
-	install(t, program(t), installed)
-	for _, n := range l.Nodes[:2] {
-		must(t, n.Stop(soon(t)))
-		must(t, n.Start())
-		serves("upgraded-" + n.Name)
+	roll := func(to, step string) {
+		install(t, to, installed)
+		for _, n := range l.Nodes[:2] {
+			must(t, n.Stop(soon(t)))
+			must(t, n.Start())
+			serves(step + "-" + n.Name)
+		}
 	}
+	if version == "last" {
+		roll(program(t), "tried")
+		roll(release(t, version), "rolled-back")
+	}
+	roll(program(t), "upgraded")
 	mustHive(t, "upgrade", "apply", "--yes", "--hive-dir", l.Nodes[0].Dir)
 	// This setting needs the new version's features, which must be enabled when the command returns.
 	mustHive(t, "cluster", "settings", "instances.guest-integration=true", "--hive-dir", l.Nodes[0].Dir)
@@ -111,4 +134,30 @@ func nodesReadEachOthersWrites(t *testing.T, c *rig.Cluster, bucket, prefix stri
 			}
 		}
 	}
+}
+
+// beginContracts creates the fixtures of the services that keep data. Their calls go to each node in turn.
+func beginContracts(t *testing.T, c *rig.Cluster) (all []*compat.Session) {
+	calls := 0
+	for _, service := range []string{"sqs", "sns", "logs", "secretsmanager", "ssm"} {
+		text, err := os.ReadFile("../service/" + service + "/testdata/contract.txt")
+		must(t, err)
+		scenarios, err := compat.Parse(service, string(text))
+		must(t, err)
+		id, k := tenant(t, c.Nodes[0], service)
+		world := &compat.World{
+			Region: rig.Region, Endpoint: func() string { calls++; return c.Nodes[calls%len(c.Nodes)].Endpoint() },
+			Account: func(context.Context) (compat.Account, error) {
+				return compat.Account{ID: id, Root: compat.Credentials{ID: k.id, Secret: k.secret}}, nil
+			},
+			Values: func(string) (map[string]any, error) {
+				return map[string]any{"now": json.Number(fmt.Sprint(time.Now().UnixMilli()))}, nil
+			},
+		}
+		s, err := compat.Begin(soon(t), world, &compat.SDK{HTTP: http.DefaultClient, Clock: time.Now}, &scenarios[0])
+		must(t, err)
+		must(t, s.Run(soon(t), "create"))
+		all = append(all, s)
+	}
+	return all
 }

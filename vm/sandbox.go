@@ -18,15 +18,13 @@ import (
 const (
 	jailDir   = "jail"     // empty: each guest's view of the host is put together on it, in mounts of the guest's own
 	kvmDevice = "/dev/kvm" // shown only to guests that use it
-	// firstUser begins 2^28 user ids that no distribution and no service manager gives out.
-	firstUser = 1879048192
 )
 
 // UserOf returns the id of the user as whom an instance's QEMU runs. Two instances on a node practically never share one.
 func UserOf(id fsm.InstanceID) int {
 	h := fnv.New32a()
 	h.Write([]byte(id)) //nolint:errcheck // it never fails
-	return firstUser + int(h.Sum32()>>4)
+	return jail.FirstUser + int(h.Sum32()>>4)
 }
 
 // confinement finds out how well this host can confine guests, and returns what keeps it from doing all.
@@ -37,7 +35,7 @@ func (a *Agent) confinement(ctx context.Context, binary string, h *host) (why er
 			if len(a.cfg.Wrap) == 0 || os.Geteuid() != 0 {
 				continue // QEMU runs as the user of this process
 			}
-			words, err := a.jailed(jail.Jail{User: firstUser}, h.accel)
+			words, err := a.jailed(jail.Jail{User: jail.FirstUser}, h.accel)
 			if err != nil {
 				why = errors.Join(why, err)
 				continue

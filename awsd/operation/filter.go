@@ -7,10 +7,18 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/match"
 )
 
 // maxFilterValues is how many values the filters of one request can have together, as in EC2.
 const maxFilterValues = 200
+
+const (
+	// maxFilterLength is more than any value that a filter looks at.
+	maxFilterLength = 2048
+	// maxBacktracking bounds the characters of a request's values that may be tried at every position of a text.
+	maxBacktracking = 512
+)
 
 // Filter is one filter of a request.
 type Filter struct {
@@ -52,7 +60,7 @@ func (t Filters[T]) Compile(codes *protocol.Parameters, filters []Filter) (func(
 
 // checkFilters refuses unknown names and too many values. It is not generic, so that it is compiled only once.
 func checkFilters(codes *protocol.Parameters, filters []Filter, tagged bool, known func(string) bool) error {
-	count := 0
+	count, backtracking := 0, 0
 	for _, f := range filters {
 		if f.Name == nil || *f.Name == "" {
 			return codes.Missing("Filter.Name")
@@ -64,6 +72,14 @@ func checkFilters(codes *protocol.Parameters, filters []Filter, tagged bool, kno
 		}
 		if count += len(f.Values); count > maxFilterValues {
 			return codes.ManyFilters(maxFilterValues)
+		}
+		for _, value := range f.Values {
+			if _, tail, _ := strings.Cut(value, "*"); !onlyStars(value) {
+				backtracking += len(tail)
+			}
+			if len(value) > maxFilterLength || backtracking > maxBacktracking {
+				return codes.Invalid("The values of the filter '%s' are too long. Use shorter ones with fewer wildcards.", name)
+			}
 		}
 	}
 	return nil
@@ -101,9 +117,14 @@ func anyMatch(patterns, values []string) bool {
 	return false
 }
 
+func onlyStars(pattern string) bool { return !strings.ContainsAny(pattern, `?\`) }
+
 // wildcard tells whether pattern matches all of s. It goes back to the last * alone, so its work is bounded by the
 // product of the lengths.
 func wildcard(pattern, s string) bool {
+	if onlyStars(pattern) {
+		return match.NewWildcard(pattern).Match(s)
+	}
 	p, v := []rune(pattern), []rune(s)
 	i, j, star, mark := 0, 0, -1, 0
 	for j < len(v) {

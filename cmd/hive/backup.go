@@ -72,6 +72,9 @@ Examples:
 			bar.close()
 			return out.answer(made, func(w io.Writer) {
 				fmt.Fprintf(w, "%s: %s. Writes were paused for %.0f ms.\n", made.Name, words.Size(made.Size), made.Held)
+				if !made.HasData && made.Blobs == 0 {
+					fmt.Fprintln(w, withoutData)
+				}
 				if made.Blobs > 0 {
 					fmt.Fprintf(w, "The backup references %s of object and volume data.\n", words.Plural(made.Blobs, "blob"))
 				}
@@ -149,6 +152,8 @@ func backupListCommand() *cli.Command {
 					note := b.Trouble
 					if !b.Complete && note == "" {
 						note = "in progress or interrupted"
+					} else if note == "" {
+						note = scopeText(b.HasData)
 					}
 					row(w, b.Name, b.Created.Local().Format(time.DateTime), words.Size(b.Size), orDash(b.Version), note)
 				}
@@ -177,9 +182,18 @@ func listOne(b archive.Found, ranges []archive.Range) listedBackup {
 		}
 	}
 	if m := b.Manifest; m != nil {
-		out.Complete, out.Cluster, out.Version = true, string(m.Cluster), m.Version
+		out.Complete, out.Cluster, out.Version, out.HasData = true, string(m.Cluster), m.Version, m.Data != nil
 	}
 	return out
+}
+
+const withoutData = "Metadata only: without --data, a backup cannot restore the content of objects, volumes or logs."
+
+func scopeText(hasData bool) string {
+	if hasData {
+		return "with data"
+	}
+	return "metadata only"
 }
 
 func dataFlag(to *bool) cli.Flag {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/words"
+	"hive/node/admin"
 	"hive/node/backup/archive"
 )
 
@@ -19,6 +22,9 @@ type verified struct {
 	Content *archive.Content `json:"content,omitempty"`
 	Data    *archive.Checked `json:"data,omitempty"`
 	Log     time.Time        `json:"restorable_to,omitzero"` // with the log behind it
+	HasData bool             `json:"has_data"`
+
+	recipient string
 }
 
 func backupVerifyCommand() *cli.Command {
@@ -55,7 +61,9 @@ Examples:
 			if err != nil {
 				return err
 			}
-			bar.close()
+			if bar.close(); v.Opened {
+				reportTested(c, from.dir, v.recipient)
+			}
 			if err := out.answer(v, func(w io.Writer) { showVerified(w, v) }); err != nil {
 				return err
 			}
@@ -68,6 +76,19 @@ Examples:
 	}
 }
 
+// reportTested ends the warning about an untested key. A backup can also be verified on a host without a cluster.
+func reportTested(c *cli.Context, dir, recipient string) {
+	d, err := daemonOf(dir)
+	if err == nil {
+		ctx, cancel := context.WithTimeout(c.Context, answerWithin)
+		defer cancel()
+		err = d.Do(ctx, "POST", "/v1/backup/tested", admin.BackupRecipient{Recipient: recipient}, nil)
+	}
+	if err != nil && !errors.Is(err, admin.ErrNotRunning) {
+		outputOf(c).say("The cluster has not recorded that this key works: %v", err)
+	}
+}
+
 func showVerified(w io.Writer, v verified) {
 	if v.Opened {
 		verdict := "intact"
@@ -77,6 +98,9 @@ func showVerified(w io.Writer, v verified) {
 		fmt.Fprintf(w, "%s: %s (%s). It contains %s.\n", v.Name, verdict, words.Size(v.Size), contentText(*v.Content))
 	} else {
 		fmt.Fprintf(w, "%s: all checksums match (%s). Specify --key to also test a restore.\n", v.Name, words.Size(v.Size))
+	}
+	if !v.HasData {
+		fmt.Fprintln(w, withoutData)
 	}
 	if !v.Log.IsZero() {
 		fmt.Fprintf(w, "The change log is intact up to %s.\n", v.Log.Local().Format(time.DateTime))
@@ -115,12 +139,12 @@ func verify(c *cli.Context, from archive.Store, in verification, step func(forma
 			return v, err
 		}
 		m, key = &b.Manifest, &k
-		v = verified{Name: b.Name, Size: b.Size(), Opened: true}
+		v = verified{Name: b.Name, Size: b.Size(), Opened: true, recipient: k.Recipient()}
 		if err := restoreAll(c, b, &v, in.data, step); err != nil {
 			return v, err
 		}
 	}
-	if err == nil {
+	if v.HasData = m.Data != nil; err == nil {
 		v.Log, _, err = archive.CheckLog(c.Context, from, m, key, func(name string) { step("%s is intact", name) })
 	}
 	return v, err

@@ -26,9 +26,10 @@ func bridgeAddCommand() *cli.Command {
 	var dir string
 	var in admin.Bridge
 	return &cli.Command{
-		Name: "add", Usage: "bridge a subnet to a host interface, or replace its bridge", ArgsUsage: "SUBNET",
+		Name: "add", Usage: "bridge a subnet to a host interface, or change its bridge", ArgsUsage: "SUBNET",
 		Description: `The subnet must have the LAN's CIDR block. Its instances get addresses from --range and use them
 on the LAN. Exclude that range from the LAN's DHCP server. Security groups still apply.
+Omitted flags keep their settings, except that another --interface resets --vlan.
 
 Examples:
   hive network bridge add subnet-0123456789abcdef0 --interface eth0 --range 192.168.1.100-150 --gateway 192.168.1.1
@@ -44,10 +45,13 @@ Examples:
 			if err := arguments(c, 1, 1); err != nil {
 				return err
 			}
+			in.Subnet = fsm.SubnetID(c.Args().First())
+			if err := keepBridgeSettings(c, dir, &in); err != nil {
+				return err
+			}
 			if in.Interface == "" || in.Range == "" {
 				return usagef("`%s` requires --interface and --range: see `%s --help`", helpName(c), helpName(c))
 			}
-			in.Subnet = fsm.SubnetID(c.Args().First())
 			var made admin.Bridge
 			if err := ask(c, dir, "PUT", bridgesPath, in, &made); err != nil {
 				return err
@@ -113,4 +117,19 @@ Examples:
 			})
 		},
 	}
+}
+
+func keepBridgeSettings(c *cli.Context, dir string, in *admin.Bridge) error {
+	var all []admin.Bridge
+	err := ask(c, dir, "GET", bridgesPath, nil, &all)
+	for _, old := range all {
+		if old.Subnet != in.Subnet {
+			continue
+		}
+		in.Range, in.Gateway = cmp.Or(in.Range, old.Range), orKept(c, "gateway", in.Gateway, old.Gateway)
+		if in.Interface = cmp.Or(in.Interface, old.Interface); in.Interface == old.Interface {
+			in.VLAN = orKept(c, "vlan", in.VLAN, old.VLAN)
+		}
+	}
+	return err
 }

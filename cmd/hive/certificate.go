@@ -87,6 +87,7 @@ func (o *certificateOptions) acmeCommand() *cli.Command {
 		Name: "acme", Usage: "obtain and renew the certificate automatically",
 		Description: `With dns-01, the cluster's name must be delegated to Hive's name server, and the certificate also
 covers bucket subdomains. With http-01, the CA must reach port 80, and it covers only the name.
+While the directory stays the same, omitted flags keep their settings.
 
 Examples:
   hive certificate acme --directory https://acme-v02.api.letsencrypt.org/directory --agree-tos
@@ -111,7 +112,8 @@ Examples:
 func (o *certificateOptions) configureACME(c *cli.Context) error {
 	in := admin.ACMERequest{
 		Directory: c.String("directory"), Email: c.String("email"), AgreeToTerms: c.Bool("agree-tos"),
-		EABKeyID: c.String("eab-key-id"),
+		EABKeyID: c.String("eab-key-id"), KeepCA: !c.IsSet("ca-file"), KeepChallenge: !c.IsSet("challenge"),
+		KeepPort: !c.IsSet("http-port"),
 	}
 	switch challenge, port := c.String("challenge"), c.Uint("http-port"); {
 	case c.Bool("disable") == (in.Directory != ""):
@@ -207,7 +209,9 @@ func exactArguments(n int) cli.BeforeFunc {
 // readFlagFiles reads the certificates and secrets in the files that flags name. It skips flags that are not set.
 func readFlagFiles(c *cli.Context, into map[string]*string) (err error) {
 	for flag, text := range into {
-		if c.IsSet(flag) {
+		if c.IsSet(flag) && c.String(flag) == "" {
+			*text = ""
+		} else if c.IsSet(flag) {
 			if *text, err = readSmallText(c.String(flag)); err != nil {
 				return fmt.Errorf("--%s: %w", flag, err)
 			}

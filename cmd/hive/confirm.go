@@ -31,3 +31,11 @@ func confirm(c *cli.Context, yes bool) error {
 	}
 	return nil
 }
+
+// orKept returns a flag's value, or the current setting if the flag was omitted.
+func orKept[T any](c *cli.Context, flag string, given, current T) T {
+	if c.IsSet(flag) {
+		return given
+	}
+	return current
+}

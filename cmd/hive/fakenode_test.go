@@ -77,9 +77,15 @@ var fakeAnswers = map[string]func() any{
 	"PUT /v1/images/aliases":    func() any { return new(admin.ImageAlias) },
 	"DELETE /v1/images/aliases": func() any { return new(struct{}) },
 
+	"GET /v1/sso":             func() any { return new(admin.SSO) },
+	"PUT /v1/sso":             func() any { return new(admin.SSO) },
+	"GET /v1/network/bridges": func() any { return new([]admin.Bridge) },
+	"PUT /v1/network/bridges": func() any { return new(admin.Bridge) },
+
 	"GET /v1/backup":           func() any { return new(admin.BackupPlan) },
 	"PUT /v1/backup":           func() any { return new(admin.BackupPlan) },
 	"PUT /v1/backup/recipient": func() any { return new(admin.BackupRecipient) },
+	"POST /v1/backup/tested":   func() any { return new(admin.BackupRecipient) },
 	"POST /v1/backups":         func() any { return new(admin.Progress) },
 	"POST /v1/backup/log":      func() any { return new(struct{}) },
 

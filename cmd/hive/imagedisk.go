@@ -71,7 +71,7 @@ func openDisks(ctx context.Context, out output, name, scratch string) (disks, er
 
 // open adds a disk file, which is shown with a name.
 func (d *disks) open(ctx context.Context, out output, file, name, scratch string) error {
-	info, err := image.Probe(ctx, file)
+	info, err := new(image.Tool).Probe(ctx, file)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (d *disks) open(ctx context.Context, out output, file, name, scratch string
 		}
 		raw := filepath.Join(d.temp, fmt.Sprintf("disk%d.raw", len(d.all)))
 		bar := out.progress(100)
-		err = image.ToRaw(ctx, file, raw, func(done, total int64) { showPercent(bar, "converting "+name, done, total) })
+		err = new(image.Tool).ToRaw(ctx, file, raw, func(done, total int64) { showPercent(bar, "converting "+name, done, total) })
 		bar.close()
 		if err != nil {
 			return err

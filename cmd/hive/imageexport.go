@@ -132,7 +132,7 @@ func (i imageClient) export(ctx context.Context, out output, x *exportedImage, s
 	}
 	bar := out.progress(100)
 	defer bar.close()
-	return image.FromRaw(ctx, raw, x.Format, x.File, func(done, total int64) { showPercent(bar, "converting "+filepath.Base(x.File), done, total) })
+	return new(image.Tool).FromRaw(ctx, raw, x.Format, x.File, func(done, total int64) { showPercent(bar, "converting "+filepath.Base(x.File), done, total) })
 }
 
 // download reads the blocks of a snapshot into a file of the disk's size. It returns the number of bytes received.

@@ -18,9 +18,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hive/internal/awscall"
-	"hive/internal/dbagent"
-	"hive/internal/dbimage"
 	"hive/node/admin"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/dbimage"
 )
 
 func rdsCommand() *cli.Command {

@@ -37,7 +37,7 @@ Examples:
 		Flags: []cli.Flag{
 			dirFlag(&o.dir), yesFlag(&o.yes), timeoutFlag(&o.timeout, 5*time.Minute),
 			&cli.BoolFlag{Name: "plan", Usage: "only show what would be lost", Destination: &o.plan},
-			&cli.StringSliceFlag{Name: "discard", Usage: "give up the objects of index `GROUP`, which has no replica left"},
+			&cli.StringSliceFlag{Name: "discard", Usage: "give up the data of index `GROUP`, which has no replica left"},
 		},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
@@ -158,6 +158,9 @@ func printRecoveryGroup(w io.Writer, g admin.RecoveryGroup) {
 		}
 		fmt.Fprintf(w, "%s has no replica left. Its objects will be lost: keyspace %d, from %s up to %s.\n",
 			g.Group, keys.Keyspace, bound(keys.Start, "the start"), bound(keys.End, "the end"))
+		for _, h := range g.LostData {
+			fmt.Fprintf(w, "  Also lost: %s\n", h)
+		}
 	case g.Empty:
 		fmt.Fprintf(w, "%s had no keys yet and will start again on %s.\n", g.Group, g.Head)
 	case !g.Intact:

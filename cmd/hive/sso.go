@@ -72,8 +72,8 @@ func (o *ssoOptions) configureCommand() *cli.Command {
 	return &cli.Command{
 		Name: "configure", Usage: "set the identity provider",
 		Description: `Register the console's redirect URI, https://NAME:9443/sign-in, at the provider. The CLI needs a
-public client with the redirect URI http://127.0.0.1/callback on any port. Running the command
-again replaces all settings and keeps the mappings.
+public client with the redirect URI http://127.0.0.1/callback on any port. While the issuer stays
+the same, omitted flags keep their settings, and empty ones reset them.
 
 Examples:
   hive sso configure --issuer https://id.example.com --client-id hive \
@@ -89,21 +89,35 @@ Examples:
 			dirFlag(&o.dir),
 		},
 		Before: exactArguments(0),
-		Action: func(c *cli.Context) error {
-			in := admin.SSO{
-				Issuer: c.String("issuer"), ClientID: c.String("client-id"), CLIClientID: c.String("cli-client-id"),
-				Scopes: strings.Fields(strings.Join(c.StringSlice("scope"), " ")), GroupsClaim: c.String("groups-claim"),
-			}
-			if in.Issuer == "" || in.ClientID == "" {
-				return usagef("--issuer and --client-id are required: see `hive sso configure --help`")
-			}
-			err := readFlagFiles(c, map[string]*string{"client-secret-file": &in.ClientSecret, "ca-file": &in.CA})
-			if err != nil {
-				return err
-			}
-			return o.call(c, "PUT", "", in)
-		},
+		Action: o.configure,
 	}
+}
+
+func (o *ssoOptions) configure(c *cli.Context) error {
+	var old admin.SSO
+	if err := ask(c, o.dir, "GET", "/v1/sso", nil, &old); err != nil {
+		return err
+	}
+	text := func(flag, current string) string { return orKept(c, flag, c.String(flag), current) }
+	if text("issuer", old.Issuer) != old.Issuer {
+		old = admin.SSO{}
+	}
+	if old.CLIClientID == old.ClientID { // the default, which follows the console's client
+		old.CLIClientID = ""
+	}
+	in := admin.SSO{
+		Issuer: text("issuer", old.Issuer), ClientID: text("client-id", old.ClientID),
+		CLIClientID: text("cli-client-id", old.CLIClientID), GroupsClaim: text("groups-claim", old.GroupsClaim),
+		Scopes: orKept(c, "scope", strings.Fields(strings.Join(c.StringSlice("scope"), " ")), old.Scopes),
+		CA:     old.CA, KeepSecret: old.Issuer != "" && !c.IsSet("client-secret-file"),
+	}
+	if in.Issuer == "" || in.ClientID == "" {
+		return usagef("--issuer and --client-id are required: see `hive sso configure --help`")
+	}
+	if err := readFlagFiles(c, map[string]*string{"client-secret-file": &in.ClientSecret, "ca-file": &in.CA}); err != nil {
+		return err
+	}
+	return o.call(c, "PUT", "", in)
 }
 
 // call sends a request and prints the resulting configuration.

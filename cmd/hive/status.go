@@ -78,6 +78,13 @@ func showStatus(w io.Writer, a statusAnswer) {
 	if a.Certificates.Endpoint != nil {
 		fmt.Fprintf(w, "Certificate: %s\n", certificateSummary(a.Certificates))
 	}
+	if b := a.Backup; b != nil {
+		fmt.Fprintf(w, "Backups: every %s to %s, %s\n", time.Duration(b.Every)*time.Second, b.To, scopeText(b.Data))
+	}
+	if a.UntestedKey {
+		fmt.Fprintln(w, "Warning: the current backup key has not opened a backup yet. "+
+			"After the next backup, run `hive backup verify --key FILE` on a node.")
+	}
 	if len(a.Problems) == 0 {
 		fmt.Fprintln(w, "\nNo problems found.")
 		return

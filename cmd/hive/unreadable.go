@@ -16,7 +16,7 @@ func unreadableCommand() *cli.Command {
 	var dir string
 	return &cli.Command{
 		Name: "unreadable", Category: categoryStorage,
-		Usage: "list objects, volumes and snapshots with lost or unavailable data",
+		Usage: "list objects, volumes, queues and other resources with lost or unavailable data",
 		Description: `Checks which shards each node has, without reading them. Exits with status 1 if any data is
 unreadable.
 
@@ -91,6 +91,11 @@ func (o output) unreadable(x *admin.Unreadable) error {
 			what += " version " + string(x.Version)
 		}
 		what += ", " + words.Size(x.Size)
+		if x.Of != nil {
+			what += ": " + x.Of.String()
+		}
+	} else if x.Of != nil {
+		what = fmt.Sprintf("%s, %d of %s", x.Of, x.Missing, words.Plural(x.Blobs, "blob"))
 	}
 	_, err := fmt.Fprintf(o.out, "%s  %s\n", state, what)
 	return err

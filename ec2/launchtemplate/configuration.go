@@ -10,13 +10,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"hive/awsd/operation"
-	"hive/fsm"
 )
 
-// OfConfiguration returns the launch of one instance from a stored launch configuration.
-func OfConfiguration(x fsm.LaunchConfiguration) (*sdk.RunInstancesInput, error) {
+// OfConfiguration returns the launch of one instance from the definition of a stored launch configuration.
+func OfConfiguration(definition []byte) (*sdk.RunInstancesInput, error) {
 	var in autoscaling.CreateLaunchConfigurationInput
-	if err := unmarshal(x.Definition, &in); err != nil {
+	if err := unmarshal(definition, &in); err != nil {
 		return nil, err
 	}
 	return Configured(&in), nil

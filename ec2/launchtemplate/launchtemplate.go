@@ -148,11 +148,11 @@ func Resolve(v *fsm.View, owner fsm.AccountID, id *string) (image *string, param
 	if !ok {
 		return id, "", nil
 	}
-	found, ok := fsm.ImageBehind(v, owner, name)
+	found, ok := fsm.Resolve(v, owner, "ssm", name)
 	if !ok {
 		return id, name, base.Invalid("The Systems Manager parameter %s does not refer to an image: it must exist and have the type String.", name)
 	}
-	return aws.String(string(found)), name, nil
+	return &found, name, nil
 }
 
 // Launch returns a launch with what a template says where the request says nothing. Of devices and tags, each is taken by itself: a device

@@ -65,7 +65,7 @@ func (s *Service) EnsureDefaultVPC(ctx context.Context, owner fsm.AccountID) err
 
 // nextDefault returns the command that adds the next missing part to an account's default network, or nil when it is complete.
 func (s *Service) nextDefault(v *fsm.View, owner fsm.AccountID) (fsm.Command, error) {
-	if _, ok := fsm.AccountOf(v, owner); !ok || owner == fsm.DatabaseAccount {
+	if _, ok := fsm.AccountOf(v, owner); !ok || owner.Managed() {
 		return nil, nil
 	}
 	declined, _ := fsm.DeclinedNetworks.Get(v, owner)

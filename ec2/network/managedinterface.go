@@ -38,8 +38,8 @@ func (r interfaceRow) requester() *string {
 		return nil
 	case strings.HasPrefix(r.Manager, "elb-"):
 		return aws.String("amazon-elb")
-	case r.OfDatabase():
-		return aws.String("amazon-rds")
+	case r.OfManagedGuest():
+		return aws.String("amazon-" + r.GuestManager().Service)
 	}
 	return aws.String("amazon-aws")
 }

@@ -15,6 +15,12 @@ func WithTenant(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, tenantKey{}, name)
 }
 
+// Tenant returns the name that WithTenant has given to a context.
+func Tenant(ctx context.Context) string {
+	name, _ := ctx.Value(tenantKey{}).(string)
+	return name
+}
+
 // maxHeldPerFree limits a tenant to this multiple of what it leaves free, like the dynamic thresholds of a switch's
 // shared buffer. One tenant can hold 7/8 of the capacity and two 7/15 each, so another can start even if they stall.
 const maxHeldPerFree = 7
@@ -48,7 +54,7 @@ func (s *Semaphore) Acquire(ctx context.Context, n int64) (release func(), err e
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	tenant, _ := ctx.Value(tenantKey{}).(string)
+	tenant := Tenant(ctx)
 	if w := s.takeOrEnqueue(tenant, n); w != nil {
 		select {
 		case <-w.granted:

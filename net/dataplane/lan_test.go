@@ -345,3 +345,20 @@ func TestABridgeToAVLAN(t *testing.T) {
 	command(t, o.one.from, "ip link del office")
 	o.a.reaches(o.printer)
 }
+
+func TestBridgedGuestsReachOnlyHivesPortsOfAHost(t *testing.T) {
+	t.Parallel()
+	o, host := newOffice(t), floatingOnLAN.String()
+	o.printer.do("ip addr add " + host + "/20 dev eth0")
+	var api net.Listener
+	must(t, inside(o.printer.ns, func() (err error) { api, err = net.Listen("tcp4", host+":9999"); return err }))
+	defer api.Close()
+	must(t, inside(o.a.ns, func() error {
+		conn, err := net.DialTimeout("tcp4", host+":9999", time.Minute)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}))
+	o.connects(o.a, host, false, "belongs to a host")
+}

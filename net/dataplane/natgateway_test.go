@@ -43,7 +43,7 @@ func lan(t *testing.T, w *nettest.World, count int) (nodes []*node, internet *gu
 		address := netip.AddrFrom4([4]byte{203, 0, 113, byte(11 + i)})
 		command(middle, "ip link set "+port+" master lan up")
 		command(ns, "ip addr add "+address.String()+"/24 dev lan0", "ip link set lan0 up")
-		ends[fsm.NodeID(fmt.Sprintf("n%d", i+1))] = vpc.Underlay{IP: address, Port: 4789, MTU: 1500}
+		ends[fsm.NodeID(fmt.Sprintf("n%d", i+1))] = vpc.Underlay{IP: address, Port: 4789, MTU: 1500, Exposed: [vpc.MaxExposed]netip.Addr{floatingOnLAN}}
 		spaces = append(spaces, ns)
 	}
 	underlay.Store(&ends)
@@ -180,3 +180,5 @@ func TestPrivateSubnetsReachOutByANATGatewayThatSurvivesItsNode(t *testing.T) {
 	})
 	says(t, c, "203.0.113.2", "203.0.113.13 hello at 203.0.113.2")
 }
+
+var floatingOnLAN = netip.MustParseAddr("172.31.0.9")

@@ -36,7 +36,12 @@ const (
 	bridgeSenderMap = "bridge-sender" // from links on LANs to the sender address of their ARP requests
 	bridgeInChain   = "bridge-in"
 	bridgeOutChain  = "bridge-out"
+	bridgeHostChain = "bridge-host"
+	exposedSet      = "exposed"
 )
+
+// MaxExposed is how many further addresses of a host are closed to bridged guests.
+const MaxExposed = 8
 
 func bridgeName(id fsm.SubnetID) string {
 	sum := sha256.Sum256([]byte("hive bridge " + id))
@@ -62,10 +67,13 @@ func (x *network) gatewayOf(id fsm.SubnetID) (gateway, server netip.Addr) {
 
 // addBridges adds the links and routes of the bridged subnets that have a guest on the node.
 func (s *Space) addBridges(x *network, f facts) {
-	x.nodes = nil
+	x.nodes, x.exposed = nil, nil
 	for _, u := range f.underlay {
 		x.nodes = append(x.nodes, u.IP)
+		x.exposed = append(x.exposed, slices.DeleteFunc(u.Exposed[:], func(a netip.Addr) bool { return !a.Is4() })...)
 	}
+	slices.SortFunc(x.exposed, netip.Addr.Compare)
+	x.exposed = slices.Compact(x.exposed)
 	slices.SortFunc(x.nodes, netip.Addr.Compare)
 	x.nodes = slices.Compact(x.nodes)
 	for _, subnet := range x.bridged {
@@ -145,6 +153,7 @@ func (r *Ruleset) addBridgeGuards(s Space, x *network) {
 			}
 		}
 	}
+	r.addHostGuard(x)
 	r.Sets = append(r.Sets, members, taps, s.bridgedAddresses())
 	r.Chains = append(r.Chains,
 		Chain{Name: "bridge-source", Rules: append(sources, x.eachCIDR(Drop, from, Source)...)},
@@ -163,6 +172,24 @@ func (r *Ruleset) addBridgeGuards(s Space, x *network) {
 			when(Drop, to),
 		}},
 	)
+}
+
+// addHostGuard closes the hosts' addresses on a LAN to guests, except for what Hive serves to all clients: DNS, the console and the API.
+func (r *Ruleset) addHostGuard(x *network) {
+	if len(x.exposed) == 0 {
+		return
+	}
+	hosts := Set{Name: exposedSet, Key: []Field{Destination}}
+	hosts.addAddresses(x.exposed)
+	rules := []Rule{
+		when(Accept, is(CTState, "established,related")), when(Accept, is(Protocol, "icmp")),
+		when(Accept, is(Protocol, "udp"), is(DestPort, "53")),
+	}
+	for _, port := range []string{"53", "9443", "9999"} {
+		rules = append(rules, when(Accept, is(Protocol, "tcp"), is(DestPort, port)))
+	}
+	rules = append(rules, when(Drop, is(OutLink, BridgeLinks+"*"), in(exposedSet, Destination)))
+	r.Sets, r.Chains = append(r.Sets, hosts), append(r.Chains, Chain{Name: bridgeHostChain, Hook: "forward", Priority: -4, Rules: rules})
 }
 
 func (s Space) bridgedAddresses() Set {

@@ -53,7 +53,7 @@ func (e endpointPort) at(f family) netip.Addr {
 // readEndpoints adds the interface endpoints of a VPC.
 func (x *network) readEndpoints(v *fsm.View) {
 	x.readBalancers(v)
-	x.readDatabases(v)
+	x.readGuestNames(v)
 	for _, e := range fsm.Endpoints.By(v, fsm.ByVPC, string(x.vpc.ID)) {
 		var addresses []netip.Addr
 		for _, n := range fsm.InterfacesOfEndpoint(v, e) {

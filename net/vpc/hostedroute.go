@@ -68,10 +68,10 @@ func (r DNSRoute) Size() int {
 
 // DNSRouteTables returns the tables that ReadDNSRoute depends on.
 func DNSRouteTables() []fsm.AnyTable {
-	return []fsm.AnyTable{
+	return append(fsm.GuestTables(),
 		fsm.RecordSets, fsm.DNSHealthChecks, fsm.LoadBalancers, fsm.TargetGroups, fsm.TargetHealths, fsm.Endpoints,
-		fsm.Interfaces, fsm.Addresses, fsm.Instances, fsm.DBInstances,
-	}
+		fsm.Interfaces, fsm.Addresses, fsm.Instances,
+	)
 }
 
 // ReadDNSRoute evaluates the record sets of a name and type.
@@ -166,7 +166,7 @@ func (r *routeReader) recordSet(set fsm.RecordSet, depth int) (out DNSRoute) {
 
 func mayNameBalancer(set fsm.RecordSet) bool {
 	return set.Type == "CNAME" && len(set.Values) > 0 &&
-		(strings.Contains(strings.ToLower(set.Values[0]), ".elb.") || mayNameDatabase(set.Values[0]))
+		(strings.Contains(strings.ToLower(set.Values[0]), ".elb.") || fsm.MayNameGuest(set.Values[0]))
 }
 
 // target returns the route to a load balancer or endpoint. A deleted one is unhealthy and has no addresses.
@@ -202,7 +202,7 @@ func BalancerAnswer(v *fsm.View, account fsm.AccountID, name string) DNSAnswer {
 	if b, ok := fsm.BalancerByDNSName(v, cluster.Region, name); ok && (!b.Internal || b.Account == account) {
 		return balancerAnswer(v, b)
 	}
-	return databaseAnswer(v, account, cluster.Region, name)
+	return guestAnswer(v, account, cluster.Region, name)
 }
 
 func balancerAnswer(v *fsm.View, b fsm.LoadBalancer) DNSAnswer {

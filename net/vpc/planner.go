@@ -28,11 +28,10 @@ type Planner struct {
 // Isolator runs the computation of one VPC's space, and reports whether it has completed.
 type Isolator func(x fsm.VPC, compute func()) bool
 
-// vpcTables have records of one VPC, or of two that are peers, which their index ByVPC names.
+// vpcTables have records of one VPC, or of two that are peers, which their index ByVPC names. So do fsm.GuestTables.
 var vpcTables = []fsm.AnyTable{
 	fsm.Subnets, fsm.SecurityGroups, fsm.Interfaces, fsm.RouteTables, fsm.NetworkACLs, fsm.InternetGateways, fsm.EgressGateways, fsm.NATGateways,
 	fsm.Peerings, fsm.Endpoints, fsm.LoadBalancers, fsm.TargetGroups, fsm.TargetHealths, fsm.BalancerPlacements,
-	fsm.DBInstances,
 }
 
 // freshTables are read completely each time. A change of them concerns the spaces, but not the facts of VPCs.
@@ -47,7 +46,8 @@ var sharedTables = []fsm.AnyTable{
 
 // Tables returns the tables that the network of a node depends on.
 func Tables() []fsm.AnyTable {
-	return slices.Concat(vpcTables, freshTables, sharedTables, []fsm.AnyTable{fsm.VPCs, fsm.Instances, fsm.SecurityGroupRules})
+	return slices.Concat(vpcTables, fsm.GuestTables(), freshTables, sharedTables,
+		[]fsm.AnyTable{fsm.VPCs, fsm.Instances, fsm.SecurityGroupRules})
 }
 
 // effect is what a series of changes can concern.
@@ -65,7 +65,7 @@ func effectOf(v *fsm.View, changes []fsm.Change) effect {
 	e := effect{vpcs: map[fsm.VPCID]bool{}, rules: map[fsm.VPCID][]fsm.SecurityGroup{}}
 	for _, c := range changes {
 		switch {
-		case among(c, vpcTables):
+		case among(c, vpcTables), among(c, fsm.GuestTables()):
 			for _, id := range c.Under(fsm.ByVPC) {
 				e.vpcs[fsm.VPCID(id)] = true
 			}

@@ -193,7 +193,7 @@ func (w *walk) ends(q fsm.TraceQuestion) (from, to traceEnd, err error) {
 	case err != nil:
 	case from.nic.ID == "" && from.address.Is6() && !fsm.PublicSix(host(to.address)):
 		err = fmt.Errorf("the instance is unreachable over IPv6 from outside the cluster: its address %s is private", to.address)
-	case from.nic.Manager != "" && !from.nic.OfDatabase() && w.proxyNode(from.nic) == "":
+	case from.nic.Manager != "" && !from.nic.OfManagedGuest() && w.proxyNode(from.nic) == "":
 		err = fmt.Errorf("%s belongs to %s, which does not originate traffic: specify an instance", from.nic.ID, from.nic.Manager)
 	case from.nic.ID != "" && from.public: // the instance itself knows its private address alone
 		x, _ := fsm.Addresses.Get(w.v, from.address.String())

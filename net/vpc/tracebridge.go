@@ -64,6 +64,8 @@ func (t *teller) notBridged(s *fsm.TraceStep, h passage, chain string) {
 	s.Kind, s.ID, s.Stops = fsm.StepOutside, "", fsm.StopsPrivate
 	b, _ := h.at.bridge(p.out)
 	switch {
+	case chain == bridgeHostChain:
+		s.Text = fmt.Sprintf("%s belongs to a host, where instances reach only DNS, the console and the API", far)
 	case t.isNode(far):
 		s.Text = fmt.Sprintf("%s is the address of a node, and bridges carry no traffic from or to nodes", far)
 	case p.protocol == "udp" && (p.to == 67 || p.to == 68):

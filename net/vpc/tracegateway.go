@@ -112,14 +112,14 @@ func (t *teller) stopped(h passage, sender fsm.Interface) {
 		s.Kind, s.ID, s.Stops = fsm.StepPeering, t.peering(h), fsm.StopsPeer
 		s.Text = fmt.Sprintf("%s rejects traffic from %s because none of its route tables has a return route", h.at.vpc, h.came.source)
 		s.Change = fmt.Sprintf("aws ec2 create-route --route-table-id rtb-… %s --vpc-peering-connection-id %s, with a route table of %s", routeTo(h.came.source), s.ID, h.at.vpc)
-	case !t.back && t.to.nic.ID != "" && (t.to.nic.Manager == "" || t.to.nic.OfDatabase()) && !t.runs(t.to.nic):
+	case !t.back && t.to.nic.ID != "" && (t.to.nic.Manager == "" || t.to.nic.OfManagedGuest()) && !t.runs(t.to.nic):
 		t.asleep(t.to.nic)
 		return
 	case i >= 0 && strings.HasPrefix(h.rulings[i].hooked, blockedName):
 		explainPublicAccess(&s, h.at.vpc)
 	case i >= 0 && h.rulings[i].hooked == arriveChain:
 		t.onlyOut(&s, h)
-	case i >= 0 && (h.rulings[i].hooked == bridgeInChain || h.rulings[i].hooked == bridgeOutChain):
+	case i >= 0 && slices.Contains([]string{bridgeInChain, bridgeOutChain, bridgeHostChain}, h.rulings[i].hooked):
 		t.notBridged(&s, h, h.rulings[i].hooked)
 	case h.at.vpc == "":
 		t.heldBack(&s, dest)

@@ -20,6 +20,8 @@ type Underlay struct {
 	Lost bool
 	// Encrypts says that the node takes packets by WireGuard.
 	Encrypts bool
+	// Exposed has further addresses at which a bridged LAN reaches the host, such as the floating one. Unused ones are zero.
+	Exposed [MaxExposed]netip.Addr
 }
 
 // State is the desired network of one node.
@@ -225,6 +227,7 @@ type network struct {
 
 	balancerNames []ServiceName            // the part of services that peers resolve too
 	registered    map[fsm.InterfaceID]bool // with the target group of a listener
+	exposed       []netip.Addr             // of all nodes; see Underlay
 }
 
 // port is an interface with its instance.
@@ -268,7 +271,7 @@ func read(v *fsm.View, node fsm.NodeID, underlay map[fsm.NodeID]Underlay, kept m
 	for _, p := range fsm.BalancerPlacements.By(v, fsm.ByNode, string(node)) {
 		f.add(v, p.VPC)
 	}
-	f.publicNames = append(f.readPublicNames(v), f.readPublicDatabases(v)...)
+	f.publicNames = append(f.readPublicNames(v), f.readPublicGuestNames(v)...)
 	for _, x := range maps.Clone(f.vpcs) {
 		f.readPeers(v, x)
 		for _, c := range x.peerings {

@@ -23,6 +23,9 @@ import (
 // Register creates an account at the CA and returns its record, unsaved. It keeps the current account if the directory
 // is the same, because CAA records and external account bindings may name it.
 func (m *Manager) Register(ctx context.Context, in admin.ACMERequest) (a fsm.ACMEAccount, err error) {
+	if err := m.keepSettings(&in); err != nil {
+		return a, err
+	}
 	a = fsm.ACMEAccount{Directory: in.Directory, HTTPPort: in.HTTPPort}
 	if a.CA, err = pki.CleanCAs(in.CA); err != nil {
 		return a, err
@@ -44,6 +47,20 @@ func (m *Manager) Register(ctx context.Context, in admin.ACMERequest) (a fsm.ACM
 	}
 	a.Key, err = m.Sealer.Seal(key.der, fsm.SealedACMEKey) // last, because the seal key may have rotated meanwhile
 	return a, err
+}
+
+func (m *Manager) keepSettings(in *admin.ACMERequest) error {
+	current, err := m.account()
+	if err != nil || current.Directory != in.Directory {
+		return err
+	}
+	if in.KeepCA {
+		in.CA = current.CA
+	}
+	if in.KeepChallenge || in.KeepPort && in.HTTPPort != 0 && current.HTTPPort != 0 {
+		in.HTTPPort = current.HTTPPort
+	}
+	return nil
 }
 
 func (m *Manager) keyFor(directory string) (privateKey, error) {

@@ -36,7 +36,9 @@ type Status struct {
 	Guests     *Guests       `json:"guests,omitempty"` // of this node; nil if it runs no instances
 	Warnings   []string      `json:"warnings,omitempty"`
 	Backup     *BackupPlan   `json:"backup,omitempty"` // nil while no backups are scheduled
-	Restored   *Restored     `json:"restored,omitempty"`
+	// UntestedKey is BackupPlan.Untested, also without a schedule.
+	UntestedKey bool      `json:"backup_key_untested,omitempty"`
+	Restored    *Restored `json:"restored,omitempty"`
 
 	// Certificates is empty while the state is unavailable.
 	Certificates Certificates `json:"certificates,omitzero"`

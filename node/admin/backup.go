@@ -14,7 +14,8 @@ type BackupPlace struct {
 	CA        string `json:"ca,omitempty"`                // PEM
 }
 
-// BackupRecipient is the body of PUT /v1/backup/recipient.
+// BackupRecipient is the body of PUT /v1/backup/recipient, and of POST /v1/backup/tested, which reports that its
+// private key has opened a backup.
 type BackupRecipient struct {
 	Recipient string `json:"recipient"`
 }
@@ -38,6 +39,8 @@ type Backup struct {
 	Blobs   int       `json:"blobs,omitempty"`         // of the content of objects and volumes
 	Missing int       `json:"missing_blobs,omitempty"` // that were deleted or lost before they could be read
 
+	HasData bool `json:"has_data"` // false: it has only metadata
+
 	Late []LateVolume `json:"late_volumes,omitempty"`
 }
 
@@ -59,7 +62,8 @@ type BackupPlan struct {
 	Size      int64     `json:"size,omitempty"`
 	Failed    time.Time `json:"failed,omitzero"` // when the last attempt has failed
 	Cause     string    `json:"cause,omitempty"`
-	Suspended bool      `json:"suspended,omitempty"` // To is the place of the original of this restored cluster
+	Suspended bool      `json:"suspended,omitempty"`    // To is the place of the original of this restored cluster
+	Untested  bool      `json:"key_untested,omitempty"` // the private key of Recipient has not opened a backup yet
 }
 
 // Restored is the condition of a cluster that was restored from a backup. POST /v1/backup/promote ends its standby.
@@ -71,12 +75,12 @@ type Restored struct {
 	HasData   bool     `json:"has_data"`            // the backup has content
 }
 
-// BackupSchedule is the body of PUT /v1/backup.
+// BackupSchedule is the body of PUT /v1/backup. What it omits stays as it is.
 type BackupSchedule struct {
-	To    *BackupPlace `json:"to,omitempty"` // nil: as before
-	Every int64        `json:"every"`        // seconds; 0: on request only
-	Data  bool         `json:"data"`         // with the content of objects and volumes
-	Keep  int          `json:"keep"`         // 0: all
+	To    *BackupPlace `json:"to,omitempty"`
+	Every *int64       `json:"every,omitempty"` // seconds; 0: on request only
+	Data  *bool        `json:"data,omitempty"`  // with the content of objects and volumes
+	Keep  *int         `json:"keep,omitempty"`  // 0: all
 	// TakeOver uses To although it belongs to another cluster, or has become empty.
 	TakeOver bool `json:"take_over,omitempty"`
 }

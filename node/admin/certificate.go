@@ -51,4 +51,8 @@ type ACMERequest struct {
 	HTTPPort     uint16 `json:"http_port,omitempty"` // of HTTP-01 challenges; 0 selects DNS-01
 	EABKeyID     string `json:"eab_key_id,omitempty"`
 	EABKey       string `json:"eab_key,omitempty"` // base64url; not stored
+	// These request the current settings, if the directory stays the same.
+	KeepCA        bool `json:"keep_ca,omitempty"`
+	KeepChallenge bool `json:"keep_challenge,omitempty"`
+	KeepPort      bool `json:"keep_port,omitempty"`
 }

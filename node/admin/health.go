@@ -57,6 +57,15 @@ const (
 	TroubleQuarantine = "quarantine"   // a worker panicked on Resource and skips it; the node has Total of these
 	TroublePanic      = "worker-panic" // Worker has panicked Count times, last at Since
 
+	// TroubleUnsplit says that Group has Count keys, and that too few nodes have room for another group.
+	TroubleUnsplit = "index-unsplit"
+	// TroubleLowSpace says that the file system with the node's metadata, at Disk, has only Count bytes free, so that
+	// accounts' growth is limited. TroubleDirFull says the same of another of its directories, which is in its reserve.
+	TroubleLowSpace = "low-space"
+	TroubleDirFull  = "directory-full"
+	// TroubleOverdue says that the periodic work in Worker has not completed since Since.
+	TroubleOverdue = "overdue"
+
 	// TroubleBridge says that the bridged subnet in Resource is not connected to its LAN.
 	TroubleBridge = "bridge"
 

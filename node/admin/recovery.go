@@ -40,6 +40,8 @@ type RecoveryGroup struct {
 	Empty  bool `json:"empty,omitempty"`  // no replica is left, so it starts empty on Head
 	// LostKeys is set if an empty group had keys.
 	LostKeys *KeyRange `json:"lost_keys,omitempty"`
+	// LostData has the resources whose data is among those keys.
+	LostData []Holder `json:"lost_data,omitempty"`
 }
 
 // KeyRange has the objects of a keyspace from Start up to but excluding End. Each is BUCKET/KEY, or "" for no bound.

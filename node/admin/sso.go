@@ -11,6 +11,8 @@ type SSO struct {
 	CA           string       `json:"ca,omitempty"`           // PEM
 	RedirectURI  string       `json:"redirect_uri,omitempty"` // only in responses
 	Mappings     []SSOMapping `json:"mappings"`               // only in responses
+	// KeepSecret requests the current client secret, if the issuer and the client stay the same.
+	KeepSecret bool `json:"keep_secret,omitempty"`
 }
 
 // SSOMapping maps a provider's group to a role.

@@ -121,10 +121,14 @@ func (m *Manager) Create(
 	}
 	taken := m.cfg.Clock.Now()
 	progress(fmt.Sprintf("reading the states of %d groups", len(states.pinned)))
+	var retired []fsm.GroupID
+	if err := m.cfg.Control.View(func(v *fsm.View) error { retired = fsm.KeysOf(v, fsm.RetiredGroups); return nil }); err != nil {
+		return out, err
+	}
 	manifest, err := states.save(ctx, to, archive.Options{
 		Cluster: m.cfg.Cluster, Region: m.cfg.Region, Version: cluster.Version, Recipient: plan.Recipient,
 		SealKey: m.cfg.Sealer.Keys(), Data: data, Created: created, Taken: taken, Spool: m.cfg.Spool,
-		Progress: progress,
+		Progress: progress, Level: m.level(), Retired: retired,
 	})
 	if err != nil {
 		return out, err
@@ -132,7 +136,7 @@ func (m *Manager) Create(
 	m.cfg.Log.Info("backup", "name", manifest.Name, "to", to, "bytes", manifest.Size(), "held", held)
 	out = admin.Backup{
 		Name: manifest.Name, Cluster: string(manifest.Cluster), Version: manifest.Version, Created: manifest.Created,
-		Size: manifest.Size(), Held: float64(held.Microseconds()) / 1000, Late: late,
+		Size: manifest.Size(), Held: float64(held.Microseconds()) / 1000, Late: late, HasData: manifest.Data != nil,
 	}
 	for _, v := range late {
 		m.cfg.Log.Warn("the backup has an earlier checkpoint of a volume", "volume", v.Volume, "cause", v.Cause)
@@ -141,4 +145,13 @@ func (m *Manager) Create(
 		out.Blobs, out.Missing = manifest.Data.Blobs, manifest.Data.Missing
 	}
 	return out, nil
+}
+
+// level returns the lowest level that can read all that has been recorded so far.
+func (m *Manager) level() int {
+	var c fsm.Cluster
+	if err := m.cfg.Control.View(func(v *fsm.View) error { c, _ = fsm.TheCluster(v); return nil }); err != nil {
+		return fsm.Level // which is always enough
+	}
+	return max(c.Level, 2) // the first with backups
 }

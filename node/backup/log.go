@@ -39,7 +39,7 @@ const (
 	segmentMax   = 64 << 20              // bytes before they are compressed; a segment of more ends at once
 	sealedMax    = 256 << 20             // bytes that wait on this node's disk while the place cannot be reached
 	blobsMax     = 200_000               // that wait; the next backup sends the others
-	// logPoll is how often the groups' logs are read. They keep the last 32,768 entries at least.
+	// logPoll is how often the groups' logs are read. They keep the last 32,768 entries, or at a high rate 256 MiB.
 	logPoll = 5 * time.Second
 	// logBusy is the number of entries per poll above which polling speeds up.
 	logBusy  = 2000
@@ -117,7 +117,7 @@ func (s *logShipper) beginLocked(ctx context.Context) (active bool, err error) {
 	}
 	s.cfg = archive.LogConfig{
 		To: to, Cluster: s.m.cfg.Cluster, Version: cluster.Version, Recipient: plan.Recipient, Spool: s.m.cfg.Spool,
-		Era: s.m.cfg.Era, SealKeys: s.m.cfg.Sealer.Keys,
+		Era: s.m.cfg.Era, SealKeys: s.m.cfg.Sealer.Keys, Level: s.m.level,
 	}
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()

@@ -2,11 +2,13 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"sync"
 
 	"hive/fsm"
 	"hive/node/backup/archive"
+	"hive/raftnode"
 )
 
 // logsAtOnce limits the pages of entries that are in memory.
@@ -33,7 +35,20 @@ func (r *logReader) readAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.m.cfg.Control.View(r.checkRetired); err != nil {
+		return err
+	}
 	return forEach(groups, logsAtOnce, func(_ int, g source) error { return r.read(ctx, g) })
+}
+
+// checkRetired returns raftnode.ErrCut if a group has retired before its log was read.
+func (r *logReader) checkRetired(v *fsm.View) error {
+	for _, s := range r.log.Groups() {
+		if g, ok := fsm.RetiredGroups.Get(v, s.Group); ok && g.Retiring != nil && s.To < g.Retiring.Last {
+			return fmt.Errorf("group %s has retired: %w", s.Group, raftnode.ErrCut)
+		}
+	}
+	return nil
 }
 
 // read tries the other replicas after any failure. One that began with a snapshot lacks entries that others have.

@@ -135,6 +135,12 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 		d.add(fmt.Sprintf("%s cannot repair %s: too few shards are left.", node, words.Plural(int(t.Count), "blob")),
 			"The affected objects cannot be read.",
 			lostRemedy)
+	case admin.TroubleLowSpace, admin.TroubleDirFull, admin.TroubleUnsplit:
+		d.shortage(node, t)
+	case admin.TroubleOverdue:
+		d.add(fmt.Sprintf("The %s of %s is overdue: none has completed%s.", t.Worker, node, d.since(t)),
+			"Corrupt shards may stay unnoticed, and unused ones keep their space.",
+			"Run `hive scrub` on that node, and check its log for the cause.")
 	case admin.TroubleQuarantine:
 		d.quarantine(node, t)
 	case admin.TroublePanic:
@@ -193,6 +199,24 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 			d.orLed("The replicas are rebuilt on other nodes automatically."))
 	default: // reported by a newer version
 		d.add(fmt.Sprintf("%s reports %s: %s", node, t.Kind, t.Cause), "", "See the node's log for details.")
+	}
+}
+
+// shortage describes a lack of room for anything but shards.
+func (d *diagnosis) shortage(node fsm.NodeID, t admin.Trouble) {
+	left := fmt.Sprintf("%s of %s are free in %s.", words.Size(t.Count), words.Size(t.Total), t.Disk)
+	switch t.Kind {
+	case admin.TroubleLowSpace:
+		d.add(fmt.Sprintf("The metadata disk of %s is nearly full: %s", node, left),
+			"Queues and other records may be refused when they grow. Reads and deletes still work.",
+			"Purge queues or delete other data (`hive account quota` shows usage), or enlarge that file system.")
+	case admin.TroubleDirFull:
+		d.add(fmt.Sprintf("A file system of %s is nearly full: %s", node, left),
+			"Writes to that directory may fail.", "Free space there, or enlarge that file system.")
+	case admin.TroubleUnsplit:
+		d.add(fmt.Sprintf("%s has %d keys but cannot split: too few nodes have room for another index group.", t.Group, t.Count),
+			"The group keeps growing, so its snapshots and restarts take longer.",
+			"Add nodes. Empty groups are merged automatically; see `hive index list`.")
 	}
 }
 

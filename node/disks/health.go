@@ -40,6 +40,9 @@ func diskList(h shard.Health) []admin.NodeDisk {
 
 // Troubles returns the troubles of the disk and of its shards.
 func Troubles(h shard.Health) (out []admin.Trouble) {
+	for _, work := range h.Overdue {
+		out = append(out, admin.Trouble{Kind: admin.TroubleOverdue, Worker: work.What, Since: work.Since})
+	}
 	switch {
 	case !h.HangsSince.IsZero():
 		out = append(out, admin.Trouble{Kind: admin.TroubleDiskHangs, Since: h.HangsSince})

@@ -11,6 +11,7 @@ import (
 
 	"hive/ebs"
 	"hive/fsm"
+	"hive/index"
 	"hive/node/admin"
 	"hive/node/internal/httpjson"
 	"hive/node/internal/late"
@@ -23,10 +24,12 @@ type Unreadable struct {
 	Store   *late.Value[shard.Store]
 	Objects *late.Value[s3.Service]
 	Volumes *late.Value[ebs.Manager]
+	Router  *index.Router
+	View    func(func(*fsm.View) error) error // of the control group
 	Log     *slog.Logger
 }
 
-// ServeHTTP lists the objects, volumes and snapshots whose data cannot be read, one a line.
+// ServeHTTP lists the resources whose data cannot be read, one a line.
 func (u *Unreadable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	store, err := u.Store.Wait(r.Context())
 	var objects *s3.Service
@@ -43,7 +46,7 @@ func (u *Unreadable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	out, flush := json.NewEncoder(w), http.NewResponseController(w)
 	flushed := time.Now()
-	s := search{presence: store.Presence, emit: func(line admin.UnreadableLine) error {
+	s := search{presence: store.Presence, view: u.View, emit: func(line admin.UnreadableLine) error {
 		err := out.Encode(line)
 		if err == nil && time.Since(flushed) > time.Second/2 {
 			err, flushed = flush.Flush(), time.Now()
@@ -53,6 +56,9 @@ func (u *Unreadable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	err = s.objects(r.Context(), objects)
 	if err == nil {
 		err = s.volumes(r.Context(), volumes)
+	}
+	if err == nil {
+		err = s.held(r.Context(), u.Router)
 	}
 	last := admin.UnreadableLine{Checked: s.checked, Done: err == nil}
 	if err != nil {
@@ -67,6 +73,8 @@ func (u *Unreadable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type search struct {
 	presence func(context.Context, []fsm.BlobRef) ([]shard.Presence, error)
 	emit     func(admin.UnreadableLine) error
+	view     func(func(*fsm.View) error) error
+	managed  map[fsm.BucketName]fsm.Holder
 	checked  int // blobs
 }
 
@@ -102,6 +110,9 @@ func (s *search) missing(ctx context.Context, blobs []fsm.BlobRef) (map[fsm.Blob
 }
 
 func (s *search) objects(ctx context.Context, service *s3.Service) error {
+	if err := s.view(func(v *fsm.View) error { s.managed = fsm.ManagedBuckets(v); return nil }); err != nil {
+		return err
+	}
 	var some []s3.Content
 	var blobs []fsm.BlobRef
 	check := func() error {
@@ -149,6 +160,9 @@ func (s *search) object(ctx context.Context, service *s3.Service, o s3.Content) 
 	x := admin.Unreadable{
 		Kind: "object", Bucket: o.Bucket, Key: o.Key, Version: o.Version, Size: o.Size, Blobs: len(o.Blobs),
 		Missing: len(missing),
+	}
+	if h, ok := s.managed[o.Bucket]; ok {
+		x.Of = new(admin.HolderOf(h))
 	}
 	for _, lost := range missing {
 		x.Lost = x.Lost || lost

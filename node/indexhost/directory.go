@@ -26,6 +26,7 @@ type directory struct {
 	members map[fsm.NodeID]fsm.Member
 	placed  bool
 	era     int64
+	retired []fsm.GroupID
 }
 
 var directoryTables = []fsm.AnyTable{fsm.IndexGroups, fsm.Members, fsm.ClusterTable}
@@ -33,7 +34,8 @@ var directoryTables = []fsm.AnyTable{fsm.IndexGroups, fsm.Members, fsm.ClusterTa
 func (h *Host) directory() (directory, error) {
 	return h.kept.Get(h.cfg.Control, func(v *fsm.View) (directory, error) {
 		c, _ := fsm.TheCluster(v)
-		d := directory{map[fsm.GroupID]fsm.IndexGroup{}, map[fsm.NodeID]fsm.Member{}, Placed(v), c.Era}
+		d := directory{map[fsm.GroupID]fsm.IndexGroup{}, map[fsm.NodeID]fsm.Member{}, Placed(v), c.Era, nil}
+		d.retired = fsm.KeysOf(v, fsm.RetiredGroups)
 		for _, g := range fsm.IndexDirectoryOf(v, h.cfg.Router.Keyspaces()) {
 			d.groups[g.ID()] = g
 		}

@@ -56,6 +56,10 @@ func (r *replica) reconcile(ctx context.Context, stop func()) error {
 	r.next = time.Hour // a change of the directory starts the next pass
 	d, err := r.host.directory()
 	g, known := d.groups[r.id]
+	if slices.Contains(d.retired, r.id) {
+		r.leaveRetired(ctx, stop)
+		return nil
+	}
 	if err != nil || !known {
 		return err
 	}
@@ -84,6 +88,16 @@ func (r *replica) reconcile(ctx context.Context, stop func()) error {
 		return err
 	}
 	return nil
+}
+
+// leaveRetired stops the replica of a retired group. It first lets nodes with an older directory learn from the group that
+// their keys have moved.
+func (r *replica) leaveRetired(ctx context.Context, stop func()) {
+	if pause(ctx, 2*idleInterval) {
+		r.detach(ctx)
+		r.closing.Store(true)
+		stop()
+	}
 }
 
 // bootstrap writes the first configuration of a new group, unless the replica has a log or a term. All its nodes
@@ -139,6 +153,9 @@ func (r *replica) detach(ctx context.Context) {
 func (r *replica) removed(ctx context.Context) (bool, error) {
 	d, err := r.host.currentDirectory(ctx)
 	g, self := d.groups[r.id], r.host.cfg.Node
+	if err == nil && slices.Contains(d.retired, r.id) {
+		return true, nil
+	}
 	if err != nil || lists(g, self) {
 		return false, err
 	}

@@ -1,4 +1,4 @@
-// Package indexplacer decides which nodes keep and lead each index group, and when a group is split. It only writes the
+// Package indexplacer decides which nodes keep and lead each index group, and when a group splits or retires. It only writes the
 // directory: package indexhost moves the replicas, and package index the keys. See node/indexhost/DESIGN.md.
 package indexplacer
 
@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"hive/fsm"
@@ -40,11 +41,13 @@ type Config struct {
 
 // Placer plans on the control group's leader, and takes operators' requests on every node.
 type Placer struct {
-	cfg Config
+	cfg     Config
+	unsplit atomic.Pointer[group] // lacks room for its split
 
 	// Only Run uses these. A new leader starts without them, so it replaces a dead node late rather than early.
 	downSince map[fsm.NodeID]time.Time
 	sizes     map[fsm.GroupID]size
+	quiet     map[fsm.GroupID]*quiet
 	wait      time.Duration
 }
 
@@ -60,7 +63,7 @@ const (
 	maxParallel  = 32 // requests to groups
 )
 
-// Run places and splits groups while this node leads the control group.
+// Run places, splits and retires groups while this node leads the control group.
 func (p *Placer) Run(ctx context.Context) error {
 	return reconcile.Loop{
 		Name: "index-placement", Log: p.cfg.Log, Leader: p.cfg.Control.IsLeader, Wake: p.cfg.Control.LeaderChanged,
@@ -68,12 +71,18 @@ func (p *Placer) Run(ctx context.Context) error {
 			return p.cfg.Control.Changed(fsm.IndexGroups, fsm.Members, fsm.ClusterTable)
 		},
 		Debounce: 200 * time.Millisecond, Retry: idleInterval, Next: func() time.Duration { return p.wait },
-		Reset: func() { p.downSince, p.sizes, p.wait = nil, map[fsm.GroupID]size{}, time.Hour },
-		Reconcile: func(ctx context.Context) error {
-			if err := p.pass(ctx); !errors.Is(err, fsm.ErrConflict) {
-				return err
+		Reset: func() {
+			p.downSince, p.sizes, p.quiet, p.wait = nil, map[fsm.GroupID]size{}, map[fsm.GroupID]*quiet{}, time.Hour
+			p.unsplit.Store(nil)
+		},
+		Reconcile: func(ctx context.Context) (merging error) {
+			if p.cfg.Serving() {
+				merging = p.finishMerges(ctx) // its failure must not keep lost replicas from being replaced
 			}
-			return nil
+			if err := p.pass(ctx); !errors.Is(err, fsm.ErrConflict) {
+				return errors.Join(merging, err)
+			}
+			return merging
 		},
 	}.Run(ctx)
 }
@@ -95,20 +104,32 @@ func (p *Placer) pass(ctx context.Context) error {
 			return p.record(ctx, changes...)
 		}
 	}
-	if s.rotating || !p.cfg.Serving() || s.splitAbove() == 0 {
+	if s.rotating || !p.cfg.Serving() {
 		return nil
 	}
-	return errors.Join(p.measure(ctx, s.layout), p.splitLargest(ctx, s.layout))
+	if s.splitAbove() > 0 {
+		err = p.measure(ctx, s.layout)
+	}
+	p.unsplit.Store(s.lacksRoom())
+	if s.merges {
+		retired, failed := p.retireOne(ctx, s, p.unsplit.Load() != nil, time.Now())
+		if err = errors.Join(err, failed); retired {
+			return err
+		}
+	}
+	return errors.Join(err, p.splitLargest(ctx, s.layout))
 }
 
 // state is what the control group and gossip contribute to a pass.
 type state struct {
 	layout
-	era      int64
-	placed   bool
-	upgraded bool
-	rotating bool // no split can begin
-	tuning   cluster.Tuning
+	era       int64
+	placed    bool
+	upgraded  bool
+	rotating  bool // no split can begin
+	merges    bool // all members know them
+	tuning    cluster.Tuning
+	published map[fsm.GroupID]uint64 // the cursors of events; nil if no member publishes any
 }
 
 func (p *Placer) read() (s state, err error) {
@@ -116,9 +137,12 @@ func (p *Placer) read() (s state, err error) {
 		s.placed, s.upgraded, s.tuning = indexhost.Placed(v), fsm.LevelReached(v, index.SplitLevel), p.cfg.Tuning(v)
 		rotation, _ := fsm.KeyRotations.Get(v, fsm.KeyStorage)
 		c, _ := fsm.TheCluster(v)
-		s.era, s.rotating = c.Era, rotation.Running()
+		s.era, s.rotating, s.merges = c.Era, rotation.Running(), fsm.LevelReached(v, index.MergeLevel)
 		s.replicas, s.splitKeys = cmp.Or(s.tuning.IndexReplicas, defaultReplicas(v)), s.tuning.IndexSplitKeys
 		for _, m := range fsm.Members.Scan(v, "") {
+			if s.published == nil && slices.Contains(m.Caps, cluster.CapNATS) {
+				s.published = fsm.EventCursors(v)
+			}
 			s.nodes = append(s.nodes, node{
 				id: m.ID, zone: m.Zone, storage: slices.Contains(m.Caps, cluster.CapS3),
 				alive: p.cfg.Gossip.Alive(m.ID), full: placement.LowOnSpace(p.cfg.Gossip, m.ID),

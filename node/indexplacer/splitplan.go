@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hive/fsm"
+	"hive/index"
 	"hive/node/cluster"
 )
 
@@ -36,14 +37,16 @@ func (l layout) anyPlaced() bool {
 func (l layout) limit() int { return cmp.Or(l.splitKeys, cluster.DefaultIndexSplitKeys) }
 
 // splitting returns the groups that give or get keys.
-func (l layout) splitting() map[fsm.GroupID]bool {
-	busy := map[fsm.GroupID]bool{}
-	for _, g := range l.groups {
-		if g.Source != "" {
-			busy[g.ID()], busy[g.Source] = true, true
+func (l layout) splitting() map[fsm.GroupID]bool { return index.Changing(l.entries()) }
+
+// lacksRoom returns a group that has outgrown the limit and for whose other half no nodes are found, or nil.
+func (l layout) lacksRoom() *group {
+	if source, _, ok := planSplit(l); !ok && source.keys > l.limit() {
+		if _, room := newGroupNodes(l); !room {
+			return &source
 		}
 	}
-	return busy
+	return nil
 }
 
 // planSplit returns the group that should be split next, and the nodes of the new group.

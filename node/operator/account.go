@@ -117,8 +117,8 @@ func (o *Operator) CreateAccount(ctx context.Context, req admin.NewAccount) (adm
 		return admin.RootKey{}, fmt.Errorf("invalid account name %q: expected 1 to %d printable ASCII characters",
 			req.Name, maxAccountName)
 	}
-	if fsm.AccountID(req.ID) == fsm.DatabaseAccount {
-		return admin.RootKey{}, fmt.Errorf("account ID %s is reserved for RDS: choose another", req.ID)
+	if m := fsm.ManagerOf(fsm.AccountID(req.ID)); m != nil {
+		return admin.RootKey{}, fmt.Errorf("account ID %s is reserved for %s: choose another", req.ID, m.Managed.Title)
 	}
 	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
 		return admin.RootKey{}, err

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,21 @@ func (o *Operator) SetBackupRecipient(ctx context.Context, recipient string) err
 		return err
 	}
 	return o.decided(ctx, "SetBackupRecipient", map[string]any{"recipient": recipient}, func(d *fsm.Draft) error {
-		fsm.ChangeBackupPlan(d, func(p *fsm.BackupPlan) { p.Recipient = recipient })
+		fsm.ChangeBackupPlan(d, func(p *fsm.BackupPlan) {
+			p.Untested = p.Untested || p.Recipient != recipient && fsm.LevelReached(d.View(), 4)
+			p.Recipient = recipient
+		})
+		return nil
+	})
+}
+
+// BackupKeyTested records that a recipient's private key has opened a backup. Other keys than the current one are ignored.
+func (o *Operator) BackupKeyTested(ctx context.Context, recipient string) error {
+	if plan, err := o.currentPlan(ctx); err != nil || !plan.Untested || plan.Recipient != recipient {
+		return err
+	}
+	return o.decided(ctx, "TestBackupKey", map[string]any{"recipient": recipient}, func(d *fsm.Draft) error {
+		fsm.ChangeBackupPlan(d, func(p *fsm.BackupPlan) { p.Untested = p.Untested && p.Recipient != recipient })
 		return nil
 	})
 }
@@ -113,7 +128,7 @@ func (o *Operator) BackupPlan(ctx context.Context) (admin.BackupPlan, error) {
 
 func toldPlan(p fsm.BackupPlan) admin.BackupPlan {
 	out := admin.BackupPlan{Recipient: p.Recipient, To: shownPlace(p.To), Every: p.Every, Keep: p.Keep, Data: p.Data, Last: p.Last, Size: p.Size, Cause: p.Cause}
-	out.Suspended = p.Suspended
+	out.Suspended, out.Untested = p.Suspended, p.Untested
 	if p.Done > 0 {
 		out.Done = time.Unix(p.Done, 0).UTC()
 	}
@@ -125,20 +140,21 @@ func toldPlan(p fsm.BackupPlan) admin.BackupPlan {
 
 // ScheduleBackups changes when and where backups are written.
 func (o *Operator) ScheduleBackups(ctx context.Context, in admin.BackupSchedule) (admin.BackupPlan, error) {
-	every := time.Duration(in.Every) * time.Second
-	if every != 0 && every < minEvery || in.Keep < 0 {
-		return admin.BackupPlan{}, fmt.Errorf("invalid schedule (every %s, keep %d): "+
-			"the interval must be at least %s and the count must not be negative", every, in.Keep, minEvery)
-	}
 	plan, err := o.currentPlan(ctx)
 	if err != nil {
 		return admin.BackupPlan{}, err
+	}
+	reschedule(&plan, in)
+	every := time.Duration(plan.Every) * time.Second
+	if every != 0 && every < minEvery || plan.Keep < 0 {
+		return admin.BackupPlan{}, fmt.Errorf("invalid schedule (every %s, keep %d): "+
+			"the interval must be at least %s and the count must not be negative", every, plan.Keep, minEvery)
 	}
 	to, err := o.claimPlace(ctx, plan, in.To, in.TakeOver)
 	if err != nil {
 		return admin.BackupPlan{}, err
 	}
-	err = o.decided(ctx, "ScheduleBackups", map[string]any{"every": every.String(), "keep": in.Keep, "to": shownPlace(to)}, func(d *fsm.Draft) error {
+	err = o.decided(ctx, "ScheduleBackups", map[string]any{"every": every.String(), "keep": plan.Keep, "to": shownPlace(to)}, func(d *fsm.Draft) error {
 		var missing error
 		fsm.ChangeBackupPlan(d, func(p *fsm.BackupPlan) {
 			if in.To != nil {
@@ -148,7 +164,7 @@ func (o *Operator) ScheduleBackups(ctx context.Context, in admin.BackupSchedule)
 				p.Done = 0
 			}
 			if missing = planned(*p); missing == nil {
-				p.Every, p.Keep, p.Data = in.Every, in.Keep, in.Data
+				reschedule(p, in)
 			}
 		})
 		return missing
@@ -157,6 +173,10 @@ func (o *Operator) ScheduleBackups(ctx context.Context, in admin.BackupSchedule)
 		return admin.BackupPlan{}, err
 	}
 	return o.BackupPlan(ctx)
+}
+
+func reschedule(p *fsm.BackupPlan, in admin.BackupSchedule) {
+	p.Every, p.Keep, p.Data = *cmp.Or(in.Every, &p.Every), *cmp.Or(in.Keep, &p.Keep), *cmp.Or(in.Data, &p.Data)
 }
 
 // planned returns what a plan lacks.

@@ -151,6 +151,8 @@ type Config struct {
 	Clock func() time.Time
 	Rand  io.Reader
 	Log   *slog.Logger
+	// Usage is usage.Ledger.Count.
+	Usage func(context.Context, fsm.AccountID) (bytes int64, largest map[string]int64, err error)
 }
 
 // Keys is the key store of the accounts' data.

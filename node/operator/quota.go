@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"hive/fsm"
 	"hive/node/admin"
@@ -66,23 +68,43 @@ func (o *Operator) setQuota(ctx context.Context, cmd *fsm.SetQuota) error {
 	return errors.Join(err, meters.SyncMeters(context.WithoutCancel(ctx), cmd.Account, ""))
 }
 
-// accountDetails returns an account with its quotas. S3's bytes are unknown without a limit, because they need a scan.
+// countFor limits how long an account's details wait for a scan of its buckets, which is needed if it has no quota.
+const countFor = 3 * time.Second
+
+// accountDetails returns an account with its quotas. A usage that cannot be counted now is -1.
 func (o *Operator) accountDetails(ctx context.Context, id fsm.AccountID) (admin.Account, error) {
 	row, err := o.accountRow(id, true)
+	if err != nil {
+		return row, err
+	}
+	limited, cancel := context.WithTimeout(ctx, countFor)
+	defer cancel()
+	bytes, largest, uncounted := o.cfg.Usage(limited, id)
 	for i := range row.Quotas {
-		switch q := &row.Quotas[i]; {
-		case q.Name != fsm.QuotaS3Bytes:
-		case q.Default:
-			q.Used = -1
-		default:
-			var buckets []admin.BucketQuota
-			buckets, err = o.BucketQuotas(ctx, string(id), "")
-			for _, b := range buckets {
-				q.Used += b.Used
+		q := &row.Quotas[i]
+		if slices.ContainsFunc(fsm.Modules(), func(m *fsm.Module) bool { return m.Store != nil && m.Store.Quota == q.Name }) {
+			if q.Used = largest[q.Name]; uncounted != nil {
+				q.Used = -1
 			}
 		}
+		if q.Name != fsm.QuotaS3Bytes {
+			continue
+		}
+		if q.Default {
+			ctx = limited
+		}
+		buckets, err := o.BucketQuotas(ctx, string(id), "")
+		if err != nil && !q.Default {
+			return row, err
+		}
+		for _, b := range buckets {
+			bytes += b.Used
+		}
+		if q.Used = bytes; err != nil || uncounted != nil && !errors.Is(uncounted, fsm.ErrNewer) {
+			q.Used = -1
+		}
 	}
-	return row, err
+	return row, nil
 }
 
 // BucketQuotas returns the usage and limits of buckets. account and bucket select some, unless they are empty.

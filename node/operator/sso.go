@@ -59,10 +59,10 @@ func (o *Operator) ConfigureSSO(ctx context.Context, in admin.SSO) (none admin.S
 	if p.Scopes, err = o.cfg.ProbeSSO(ctx, p); err != nil {
 		return none, err
 	}
-	if in.ClientSecret == "" {
-		p.CLIClientID = cmp.Or(p.CLIClientID, p.ClientID)
-	} else if p.ClientSecret, err = o.cfg.Sealer.Seal([]byte(in.ClientSecret), fsm.SealedSSOSecret); err != nil {
-		return none, err
+	if in.ClientSecret != "" {
+		if p.ClientSecret, err = o.cfg.Sealer.Seal([]byte(in.ClientSecret), fsm.SealedSSOSecret); err != nil {
+			return none, err
+		}
 	}
 	parameters := map[string]any{
 		"issuer": p.Issuer, "clientId": p.ClientID, "cliClientId": p.CLIClientID, "groupsClaim": p.GroupsClaim,
@@ -71,6 +71,12 @@ func (o *Operator) ConfigureSSO(ctx context.Context, in admin.SSO) (none admin.S
 		old, _ := fsm.SSOProviders.Read(d, fsm.Singleton)
 		if p.Mappings = old.Mappings; len(p.Mappings) > 0 && old.Issuer != p.Issuer {
 			return fmt.Errorf("groups of %s are mapped to roles: run `hive sso disable` to change the issuer", old.Issuer)
+		}
+		if in.KeepSecret && in.ClientSecret == "" && old.Issuer == p.Issuer && old.ClientID == p.ClientID {
+			p.ClientSecret = old.ClientSecret
+		}
+		if len(p.ClientSecret) == 0 {
+			p.CLIClientID = cmp.Or(p.CLIClientID, p.ClientID)
 		}
 		fsm.SSOProviders.Save(d, fsm.Singleton, p)
 		return nil

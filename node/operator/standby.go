@@ -68,7 +68,12 @@ func restoredStatus(v *fsm.View, c fsm.Cluster) (*admin.Restored, error) {
 	hold("BGP sessions", fsm.BGPPeers.Count(v) > 0)
 	hold("replication to other clusters", fsm.ReplicationTargets.Count(v) > 0)
 	hold("notifications", fsm.NotificationTargets.Count(v) > 0)
-	hold("deliveries of SNS by HTTP and e-mail", fsm.Subscriptions.Count(v) > 0)
+	for _, m := range fsm.Modules() {
+		if m.Suspended != nil {
+			what := m.Suspended(v)
+			hold(what, what != "")
+		}
+	}
 	hold("events to the external NATS", bundle.Tuning.NATSURL != "")
 	return out, nil
 }

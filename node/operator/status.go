@@ -38,6 +38,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	out.Certificates = known.certs
 	out.Backlogs, out.Untold, out.VolumeLogs = known.backlogs, known.untold, known.logs
 	out.Backup, out.Rotating, out.Restored = known.backup, known.rotating, known.restored
+	out.UntestedKey = known.untestedKey
 	for _, m := range known.members {
 		out.Members = append(out.Members, o.memberStatus(m, servers))
 	}
@@ -87,16 +88,17 @@ func (s *Service) replaying() bool {
 
 // knownState is the part of a status that comes from the replicated state.
 type knownState struct {
-	cluster fsm.Cluster
-	members []fsm.Member
-	guests  *admin.Guests
-	absent  []admin.AbsentGuests
-	repair  admin.Repair
-	places  *admin.Places
-	keys    []string // lost or damaged keys
-	logs    *admin.VolumeLogs
-	backup  *admin.BackupPlan
-	certs   admin.Certificates
+	cluster     fsm.Cluster
+	members     []fsm.Member
+	guests      *admin.Guests
+	absent      []admin.AbsentGuests
+	repair      admin.Repair
+	places      *admin.Places
+	keys        []string // lost or damaged keys
+	logs        *admin.VolumeLogs
+	backup      *admin.BackupPlan
+	untestedKey bool
+	certs       admin.Certificates
 
 	restored *admin.Restored
 	rotating []fsm.KeyKind
@@ -120,7 +122,8 @@ func (s *Service) readState() (out knownState) {
 			return err
 		}
 		out.guests, out.absent = s.cfg.Self.Guests(v), absentGuests(v)
-		if plan := fsm.BackupPlanOf(v); plan.Every > 0 {
+		plan := fsm.BackupPlanOf(v)
+		if out.untestedKey = plan.Untested; plan.Every > 0 {
 			told := toldPlan(plan)
 			out.backup = &told
 		}

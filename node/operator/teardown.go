@@ -76,8 +76,6 @@ func (o *Operator) dropAccount(ctx context.Context, a fsm.Account, force bool) e
 	switch {
 	case errors.Is(err, fsm.ErrInUse) && errors.As(err, &refused):
 		return fmt.Errorf("account %s has %s: delete them first, or use --force", a.ID, refused.Name)
-	case errors.Is(err, fsm.ErrDenied):
-		return fmt.Errorf("account %s is the cluster's only account: create another first", a.ID)
 	}
 	return err
 }
@@ -103,10 +101,11 @@ func (o *Operator) tearDown(ctx context.Context, a fsm.Account, say func(string)
 		compute: compute, objects: objects, say: say,
 	}
 	steps := t.steps()
-	steps[fsm.DBInstances.Is.Type] = func(ctx context.Context) error { return o.dropDatabases(ctx, a.ID, say) }
 	for _, kind := range fsm.Resources() {
 		step, ok := steps[kind.Type]
-		if !ok {
+		if kind.Controlled {
+			step = func(ctx context.Context) error { return o.dropControlled(ctx, a.ID, say) }
+		} else if !ok {
 			step = func(ctx context.Context) error { return o.dropRecords(ctx, a.ID, kind.Type) }
 		}
 		if err := step(ctx); err != nil {

@@ -55,10 +55,10 @@ func TestADeletionAcceptsAnInstanceThatIsShuttingDown(t *testing.T) {
 	}
 }
 
-func TestTheLastAccountCannotBeDeleted(t *testing.T) {
+func TestTheFirstAccountCannotBeDeleted(t *testing.T) {
 	r := operatortest.New(t)
 	err := r.DeleteAccount(t.Context(), string(operatortest.First), false, func(p admin.Progress) { t.Errorf("told %+v", p) })
-	if err == nil || !strings.Contains(err.Error(), "only account") {
+	if err == nil || !strings.Contains(err.Error(), "first account") {
 		t.Errorf("got %v", err)
 	}
 }

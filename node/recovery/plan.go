@@ -3,10 +3,12 @@ package recovery
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
 	"hive/fsm"
+	"hive/index"
 	"hive/node/admin"
 	"hive/raftnode"
 	"hive/shard"
@@ -19,7 +21,7 @@ func (c *Coordinator) Plan(ctx context.Context) (out admin.Recovery, err error) 
 		return out, err
 	}
 	out = found.plan()
-	err = c.losses(&out)
+	err = c.losses(&out, found.Groups)
 	return out, err
 }
 
@@ -130,9 +132,10 @@ func (s survey) order(plan admin.Recovery) recoveryOrder {
 }
 
 // losses adds what the survivors lack.
-func (c *Coordinator) losses(out *admin.Recovery) error {
+func (c *Coordinator) losses(out *admin.Recovery, groups []fsm.IndexGroup) error {
 	gone := func(id fsm.NodeID) bool { return slices.Contains(out.Lost, id) }
 	return c.cfg.Control.Recall(func(v *fsm.View) error {
+		addLostData(v, out.Groups[1:], groups)
 		table, err := shard.LoadTable(v)
 		if err == nil {
 			out.Partitions, out.LostPartitions = len(table.Rows), table.LostWithout(gone)
@@ -156,4 +159,34 @@ func (c *Coordinator) losses(out *admin.Recovery) error {
 		}
 		return nil
 	})
+}
+
+// addLostData names what the services keep in the index groups whose keys are lost. rows correspond to groups.
+func addLostData(v *fsm.View, rows []admin.RecoveryGroup, groups []fsm.IndexGroup) {
+	keyspaces := 1
+	for _, g := range groups {
+		keyspaces = max(keyspaces, g.Keyspace+1)
+	}
+	for i, g := range groups {
+		if rows[i].LostKeys != nil {
+			rows[i].LostData = holdersIn(v, g, keyspaces)
+		}
+	}
+}
+
+func holdersIn(v *fsm.View, g fsm.IndexGroup, keyspaces int) (out []admin.Holder) {
+	for _, a := range fsm.Accounts(v, "") {
+		for h := range fsm.HoldersOf(v, a.ID) {
+			if g.Contains(h.Position) && index.KeyspaceOf(h.Position, keyspaces) == g.Keyspace {
+				out = append(out, admin.HolderOf(h))
+			}
+		}
+	}
+	buckets := fsm.ManagedBuckets(v)
+	for _, name := range slices.Sorted(maps.Keys(buckets)) {
+		if g.Overlaps(fsm.Span{Start: fsm.NewObjectID(name, ""), End: fsm.NewObjectID(name, "\xff")}) {
+			out = append(out, admin.HolderOf(buckets[name]))
+		}
+	}
+	return out
 }

@@ -86,6 +86,9 @@ func (c *Coordinator) repairAllSpans(ctx context.Context) error {
 	if err := c.cfg.Control.View(c.checkQuiet); err != nil {
 		return err
 	}
+	if err := repairMerges(ctx, c.cfg.Index); err != nil {
+		return err
+	}
 	groups, err := c.cfg.Index.Groups(fsm.Span{})
 	if err != nil {
 		return err

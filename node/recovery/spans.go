@@ -17,19 +17,24 @@ const adoptionBytes = 256 << 10
 //
 // It goes through the splits in their original order, so records can pass through several generations of groups.
 func repairSpans(ctx context.Context, groups []index.Group) error {
-	byID := map[fsm.GroupID]index.Group{}
 	for i, g := range groups {
-		if byID[g.ID()] = g; g.Parent == "" {
+		if g.Start == "" {
 			continue
 		}
-		if err := repairSplit(ctx, byID[g.Parent], g, nextStart(g, groups[:i])); err != nil {
-			return fmt.Errorf("split of %s from %s: %w", g.ID(), g.Parent, err)
+		parent := parentOf(g, groups[:i])
+		if err := repairSplit(ctx, parent, g, nextStart(g, groups[:i])); err != nil {
+			return fmt.Errorf("split of %s from %s: %w", g.ID(), parent.ID(), err)
 		}
 	}
 	for _, g := range groups {
-		// A group takes back what it has released to a group of which no survivor has heard.
+		// A group takes back what it has released to a group of which no survivor has heard, and likewise
+		// what it has closed for a merge.
 		owned, err := ownedSpan(ctx, g)
-		if end := nextStart(g, groups); err == nil && below(owned.End, end) {
+		end := nextStart(g, groups)
+		if g.Inherits != nil && owned.Merged != *g.Inherits {
+			end = g.Inherits.Start // the merge does the rest
+		}
+		if err == nil && (below(owned.End, end) || owned.Closed && g.Retiring == nil) {
 			err = setEnd(ctx, g, owned, end)
 		}
 		if err != nil {
@@ -37,6 +42,36 @@ func repairSpans(ctx context.Context, groups []index.Group) error {
 		}
 	}
 	return nil
+}
+
+// parentOf returns the older group that had g's keys. That is not g.Parent if that has retired.
+func parentOf(g index.Group, older []index.Group) index.Group {
+	parent := older[g.Keyspace]
+	for i := range older {
+		if other := &older[i]; other.Keyspace == g.Keyspace && parent.Start < other.Start && other.Start < g.Start {
+			parent = *other
+		}
+	}
+	return parent
+}
+
+// repairMerges adds to the directory the merges that only their heirs know of. Otherwise repairSpans would drop what has been
+// written since.
+func repairMerges(ctx context.Context, router *index.Router) error {
+	groups, err := router.Groups(fsm.Span{})
+	for _, g := range groups {
+		if g.Retired() {
+			continue
+		}
+		owned, err := ownedSpan(ctx, g)
+		if err == nil {
+			err = router.RecordMerges(ctx, g, owned.Merged)
+		}
+		if err != nil {
+			return fmt.Errorf("merges into %s: %w", g.ID(), err)
+		}
+	}
+	return err
 }
 
 // nextStart returns where a group's span ends if only the given groups exist. A group's start never changes.

@@ -130,3 +130,50 @@ func TestAnUnfinishedAdoptionLeavesNoUnownedRecords(t *testing.T) {
 	}
 	checkOwners(t, x, want)
 }
+
+func TestEveryKeyHasOneOwnerWhereverTheLogsOfMergesEnd(t *testing.T) {
+	h, random := splittest.RecordMerges(t), rand.New(rand.NewPCG(5, 6))
+	for range 60 {
+		moments, end := map[fsm.GroupID]int{}, len(h.Log)
+		for _, id := range h.Groups {
+			moments[id] = []int{0, end, end, random.IntN(end), end - random.IntN(end/2)}[random.IntN(5)]
+		}
+		moments[fsm.ControlGroup] = end - random.IntN(end*2/3)
+		t.Run(fmt.Sprint(moments), func(t *testing.T) {
+			x := survivors(t, h, moments)
+			heirKnown := slices.ContainsFunc(allGroups(t, x.Router), func(g index.Group) bool { return g.Number == 3 })
+			repairAndResume(t, x)
+			want := map[fsm.ObjectID]int64{}
+			for i, id := range h.Keys {
+				read := func(v *fsm.View) error { o, _ := fsm.Objects.Get(v, id); want[id] = o.Size; return nil }
+				err := x.Do(t.Context(), id, func(g index.Group) error { return g.Read(t.Context(), read) })
+				if err == nil && heirKnown && moments["index-3"] == end && i >= 3 && i < 9 { // nothing of these is lost
+					err = h.StateAt(t, "index-3", end).View(read)
+				}
+				if err != nil {
+					t.Fatalf("%q: %v", id, err)
+				}
+			}
+			checkOwners(t, x, want)
+		})
+	}
+}
+
+func repairAndResume(t *testing.T, x *indextest.Index) {
+	for range 2 { // the next leader repeats it
+		if err := repairMerges(t.Context(), x.Router); err != nil {
+			t.Fatal(err)
+		}
+		if err := repairSpans(t.Context(), allGroups(t, x.Router)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for more, err := true, error(nil); more; {
+		if more, err = x.MergeStep(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, g := range allGroups(t, x.Router) {
+		x.StepUntil(g.ID(), index.Finished)
+	}
+}

@@ -43,7 +43,7 @@ type Cluster struct {
 	// ExpectPanics keeps the panic of a supervised worker from failing the test.
 	ExpectPanics atomic.Bool
 
-	services []func(service.Env) node.Service
+	services []func(service.Env) service.Definition
 
 	mu    sync.Mutex // guards ended
 	ended bool       // the test is over, so logging to it would panic
@@ -65,7 +65,7 @@ type Node struct {
 }
 
 // Start forms a cluster of n nodes and waits until all of them serve. The given services run beside Hive's own.
-func Start(t testing.TB, n int, services ...func(service.Env) node.Service) *Cluster {
+func Start(t testing.TB, n int, services ...func(service.Env) service.Definition) *Cluster {
 	t.Helper()
 	c := prepare(t, n, services)
 	first := c.Nodes[0]
@@ -106,7 +106,7 @@ func RestoreAt(t testing.TB, n int, from *archive.Opened, to time.Time) (*Cluste
 }
 
 // prepare finds directories and addresses for n nodes.
-func prepare(t testing.TB, n int, services []func(service.Env) node.Service) *Cluster {
+func prepare(t testing.TB, n int, services []func(service.Env) service.Definition) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, services: services}
 	t.Cleanup(func() {

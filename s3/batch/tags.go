@@ -76,14 +76,14 @@ func (s *Service) proposeTags(ctx context.Context, cmd fsm.Command) error {
 
 func tagOut(t fsm.Tag) types.S3Tag { return types.S3Tag{Key: &t.Key, Value: &t.Value} }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
 	for _, x := range fsm.BatchJobs.By(v, fsm.ByAccount, string(owner)) {
 		visit(*arnOf(s.cfg.Region, &x), fsm.TagsOf(v, string(x.ID)))
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	_, id, _ := strings.Cut(arn, "/")
 	j := fsm.BatchJob{ID: fsm.BatchJobID(idPrefix + id), Account: fsm.AccountID(c.Account)}

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -119,6 +120,10 @@ func (a *ancestry) loadLocked() error {
 
 func (a *ancestry) askLocked(ctx context.Context, x *ancestor, place uint64) error {
 	g, err := a.cfg.Router.Group(x.group)
+	if errors.Is(err, fsm.ErrNotFound) { // it retired when it had nothing left to send
+		x.progress, x.place = progress{Handled: true}, place
+		return nil
+	}
 	if err != nil {
 		return err
 	}

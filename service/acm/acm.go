@@ -52,6 +52,14 @@ func New(cfg Config) *Service {
 	return &Service{cfg: cfg, steps: steps, orders: map[fsm.AccountID]*rate.Limiter{}}
 }
 
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: acmapi.API(), Handlers: acmapi.Bind(s), Permissions: permissions,
+		Tags: service.TagSources{"acm": s}, Controllers: s.Controllers(),
+	}
+}
+
 var refusals = operation.Refusals{
 	operation.On(fsm.ErrLimit, "", bad("LimitExceededException",
 		"The account has reached its quota of LIMIT certificates. Delete some, or ask your operator for an increase.")),

@@ -53,7 +53,7 @@ func newRig(t *testing.T) *rig {
 	env := r.Env()
 	env.Rand, env.Sealer = rand.Reader, box
 	r.service = New(Config{Env: env, Policy: func(*fsm.View) Policy { return r }})
-	access := actions.New(ec2test.Region, r.Group.View).Access("acm")
+	access := actions.New(ec2test.Region, r.Group.View, permissions).Access("acm")
 	server := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
 		Services: []awsd.Service{{API: acmapi.API(), Handlers: acmapi.Bind(r.service), Access: access}},
@@ -198,7 +198,7 @@ func TestEmailValidationRequiresAZoneAndThePermissionToChangeIt(t *testing.T) {
 	r.publish(ec2test.AliceID, ec2test.BobID, "public.test")
 	r.want(out.CertificateArn, "ISSUED")
 	var got []string
-	for _, need := range actions.New(ec2test.Region, r.Group.View).Access("acm")(ec2test.Alice, "RequestCertificate", in) {
+	for _, need := range actions.New(ec2test.Region, r.Group.View, permissions).Access("acm")(ec2test.Alice, "RequestCertificate", in) {
 		got = append(got, need.Action+" "+need.Resource)
 	}
 	const change = "route53:ChangeResourceRecordSets arn:aws:route53:::hostedzone/"

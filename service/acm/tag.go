@@ -52,14 +52,14 @@ func (s *Service) ListTagsForCertificate(
 	return &sdk.ListTagsForCertificateOutput{Tags: tagsOut(x.Tags)}, err
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
 	for _, x := range fsm.Certificates.By(v, fsm.ByAccount, string(owner)) {
 		visit(x.ARN, x.Tags)
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	in := &sdk.AddTagsToCertificateInput{CertificateArn: &arn, Tags: tagsOut(change.Add)}
 	if err := change.Validate(acmapi.API(), "AddTagsToCertificate", in); err != nil {

@@ -13,43 +13,44 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // newestFirst returns the key by which activities are listed.
-func newestFirst(a fsm.ScalingActivity) string {
+func newestFirst(a scalingfsm.ScalingActivity) string {
 	return fmt.Sprintf("%016x %016x %s", uint64(1<<62-a.Began), uint64(1<<62)-a.Number, a.ID)
 }
 
 // DescribeScalingActivities returns what was done to groups, the newest first.
 func (s *Service) DescribeScalingActivities(ctx context.Context, c *principal.Caller, in *sdk.DescribeScalingActivitiesInput) (*sdk.DescribeScalingActivitiesOutput, error) {
-	var groups map[string]fsm.ScalingGroup
+	var groups map[string]scalingfsm.ScalingGroup
 	within, rest, err := startsWithin(in.Filters)
 	if err != nil {
 		return nil, err
 	}
 	asked := *in
 	asked.Filters = rest
-	rows, next, err := operation.List(ctx, s.steps, &asked, operation.Listing[fsm.ScalingActivity]{
-		Filters: operation.Filters[fsm.ScalingActivity]{Names: map[string]func(fsm.ScalingActivity) []string{
-			"Status": func(a fsm.ScalingActivity) []string { return []string{a.Status} },
+	rows, next, err := operation.List(ctx, s.steps, &asked, operation.Listing[scalingfsm.ScalingActivity]{
+		Filters: operation.Filters[scalingfsm.ScalingActivity]{Names: map[string]func(scalingfsm.ScalingActivity) []string{
+			"Status": func(a scalingfsm.ScalingActivity) []string { return []string{a.Status} },
 		}},
 		Limits: pages, Key: newestFirst,
-		Rows: func(v *fsm.View) (rows []fsm.ScalingActivity, err error) {
-			groups = map[string]fsm.ScalingGroup{}
+		Rows: func(v *fsm.View) (rows []scalingfsm.ScalingActivity, err error) {
+			groups = map[string]scalingfsm.ScalingGroup{}
 			name := aws.ToString(in.AutoScalingGroupName)
-			if name != "" && !fsm.ScalingGroups.Has(v, fsm.ScalingGroupKey(account(c), name)) {
+			if name != "" && !scalingfsm.ScalingGroups.Has(v, scalingfsm.ScalingGroupKey(account(c), name)) {
 				if aws.ToBool(in.IncludeDeletedGroups) {
 					return nil, nil // their history is deleted with them
 				}
 				_, err = s.groupOf(v, account(c), name)
 				return nil, err
 			}
-			for _, g := range fsm.ScalingGroups.Scan(v, fsm.ScalingGroupKey(account(c), name)) {
+			for _, g := range scalingfsm.ScalingGroups.Scan(v, scalingfsm.ScalingGroupKey(account(c), name)) {
 				if name != "" && g.Name != name {
 					continue
 				}
 				groups[g.Name] = g
-				for _, a := range fsm.ScalingActivities.Scan(v, fsm.Key(string(g.Account), g.Name, "")) {
+				for _, a := range scalingfsm.ScalingActivities.Scan(v, fsm.Key(string(g.Account), g.Name, "")) {
 					if within(a.Began) && among(in.ActivityIds, a.ID) {
 						rows = append(rows, a)
 					}
@@ -61,7 +62,7 @@ func (s *Service) DescribeScalingActivities(ctx context.Context, c *principal.Ca
 	if err != nil {
 		return nil, err
 	}
-	return &sdk.DescribeScalingActivitiesOutput{NextToken: next, Activities: operation.Each(rows, func(a fsm.ScalingActivity) types.Activity {
+	return &sdk.DescribeScalingActivitiesOutput{NextToken: next, Activities: operation.Each(rows, func(a scalingfsm.ScalingActivity) types.Activity {
 		g := groups[a.GroupName]
 		return s.activityOut(&g, a)
 	})}, nil
@@ -88,8 +89,8 @@ func startsWithin(filters []types.Filter) (within func(ms int64) bool, rest []ty
 	return func(ms int64) bool { return from <= ms && ms <= to }, rest, nil
 }
 
-func (s *Service) activityOut(g *fsm.ScalingGroup, a fsm.ScalingActivity) types.Activity {
-	progress := map[string]int32{fsm.ActivityWaits: 0, fsm.ActivityPreService: 30, fsm.ActivityInProgress: 50}
+func (s *Service) activityOut(g *scalingfsm.ScalingGroup, a scalingfsm.ScalingActivity) types.Activity {
+	progress := map[string]int32{scalingfsm.ActivityWaits: 0, scalingfsm.ActivityPreService: 30, scalingfsm.ActivityInProgress: 50}
 	out := types.Activity{
 		ActivityId: &a.ID, AutoScalingGroupName: &a.GroupName, AutoScalingGroupARN: aws.String(g.ARN(s.cfg.Region)), Cause: &a.Cause, Description: &a.Description, Details: operation.Optional(a.Details),
 		StartTime: aws.Time(time.UnixMilli(a.Began).UTC()), EndTime: operation.Time(a.Ended), StatusCode: types.ScalingActivityStatusCode(a.Status), StatusMessage: operation.Optional(a.Message), Progress: aws.Int32(100),

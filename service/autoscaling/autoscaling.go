@@ -15,7 +15,9 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/service"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // Compute has the operations of EC2. Those that can use KMS keys act as the group's role.
@@ -53,8 +55,16 @@ func New(cfg Config) *Service {
 	return &Service{cfg, operation.NewSteps(cfg.Control, autoscalingapi.API().Service, refusals)}
 }
 
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: autoscalingapi.API(), Handlers: autoscalingapi.Bind(s), State: scalingfsm.Module, Permissions: permissions,
+		Tags: service.TagSources{"autoscaling": s}, Controllers: []reconcile.Loop{s.Controller(), s.Sender()},
+	}
+}
+
 var refusals = operation.Refusals{
-	operation.On(fsm.ErrLimit, fsm.LaunchConfigurations.Is.Quota, bad("LimitExceeded",
+	operation.On(fsm.ErrLimit, scalingfsm.LaunchConfigurations.Is.Quota, bad("LimitExceeded",
 		"The maximum number of launch configurations has already been reached: LIMIT. Delete unused ones.")),
 	operation.On(fsm.ErrLimit, fsm.KindQuota, bad("LimitExceeded",
 		"The maximum number of Auto Scaling groups has already been reached: LIMIT. Contact your operator to "+

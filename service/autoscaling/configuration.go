@@ -17,6 +17,7 @@ import (
 	"hive/ec2/instancetype"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 const maxUserData = 16 << 10 // bytes, decoded
@@ -33,7 +34,7 @@ func (s *Service) CreateLaunchConfiguration(
 	if err != nil {
 		return nil, err
 	}
-	x := fsm.LaunchConfiguration{
+	x := scalingfsm.LaunchConfiguration{
 		ID: "lc-" + id, Account: account(c), Name: *in.LaunchConfigurationName, Created: s.cfg.Clock().UnixMilli(),
 	}
 	full := *in
@@ -45,12 +46,12 @@ func (s *Service) CreateLaunchConfiguration(
 		return nil, invalid("The launch configuration is longer than %d bytes.", maxDefinition)
 	}
 	return &sdk.CreateLaunchConfigurationOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		v, key := d.View(), fsm.LaunchConfigurationKey(x.Account, x.Name)
-		if fsm.LaunchConfigurations.Has(v, key) {
+		v, key := d.View(), scalingfsm.LaunchConfigurationKey(x.Account, x.Name)
+		if scalingfsm.LaunchConfigurations.Has(v, key) {
 			return bad("AlreadyExists", "Launch Configuration by this name already exists - "+
 				"A launch configuration already exists with the name %s", x.Name)
 		}
-		fsm.LaunchConfigurations.Save(d, key, x)
+		scalingfsm.LaunchConfigurations.Save(d, key, x)
 		return checkReferences(v, x.Account, in)
 	})
 }
@@ -111,10 +112,10 @@ func checkReferences(v *fsm.View, owner fsm.AccountID, in *sdk.CreateLaunchConfi
 func (s *Service) DescribeLaunchConfigurations(
 	ctx context.Context, c *principal.Caller, in *sdk.DescribeLaunchConfigurationsInput,
 ) (*sdk.DescribeLaunchConfigurationsOutput, error) {
-	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[fsm.LaunchConfiguration]{
-		Limits: pages, Key: func(x fsm.LaunchConfiguration) string { return x.Name },
-		Rows: func(v *fsm.View) (rows []fsm.LaunchConfiguration, err error) {
-			for _, x := range fsm.LaunchConfigurations.By(v, fsm.ByAccount, c.Account) {
+	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[scalingfsm.LaunchConfiguration]{
+		Limits: pages, Key: func(x scalingfsm.LaunchConfiguration) string { return x.Name },
+		Rows: func(v *fsm.View) (rows []scalingfsm.LaunchConfiguration, err error) {
+			for _, x := range scalingfsm.LaunchConfigurations.By(v, fsm.ByAccount, c.Account) {
 				if among(in.LaunchConfigurationNames, x.Name) {
 					rows = append(rows, x)
 				}
@@ -149,7 +150,7 @@ func (s *Service) DeleteLaunchConfiguration(
 		if _, err := configurationNamed(d.View(), account(c), name); err != nil {
 			return err
 		}
-		for _, g := range fsm.ScalingGroups.ReadBy(d, fsm.ByAccount, c.Account) {
+		for _, g := range scalingfsm.ScalingGroups.ReadBy(d, fsm.ByAccount, c.Account) {
 			def, err := decode(&g)
 			if err != nil {
 				return err
@@ -159,13 +160,13 @@ func (s *Service) DeleteLaunchConfiguration(
 					"Cannot delete launch configuration %s because it is attached to AutoScalingGroup %s", name, g.Name)
 			}
 		}
-		fsm.LaunchConfigurations.Remove(d, fsm.LaunchConfigurationKey(account(c), name))
+		scalingfsm.LaunchConfigurations.Remove(d, scalingfsm.LaunchConfigurationKey(account(c), name))
 		return nil
 	})
 }
 
-func configurationNamed(v *fsm.View, owner fsm.AccountID, name string) (fsm.LaunchConfiguration, error) {
-	x, ok := fsm.LaunchConfigurations.Get(v, fsm.LaunchConfigurationKey(owner, name))
+func configurationNamed(v *fsm.View, owner fsm.AccountID, name string) (scalingfsm.LaunchConfiguration, error) {
+	x, ok := scalingfsm.LaunchConfigurations.Get(v, scalingfsm.LaunchConfigurationKey(owner, name))
 	if !ok {
 		return x, invalid("Launch configuration name not found - Launch configuration %s not found", name)
 	}
@@ -177,14 +178,14 @@ func holdConfiguration(d *fsm.Draft, owner fsm.AccountID, name *string) error {
 	if aws.ToString(name) == "" {
 		return nil
 	}
-	fsm.LaunchConfigurations.Read(d, fsm.LaunchConfigurationKey(owner, *name))
+	scalingfsm.LaunchConfigurations.Read(d, scalingfsm.LaunchConfigurationKey(owner, *name))
 	_, err := configurationNamed(d.View(), owner, *name)
 	return err
 }
 
 // configurationOf returns the launch configuration of an instance. It reports false if there was none, or if it has
 // been deleted, even if a newer one has its name.
-func configurationOf(v *fsm.View, m *fsm.ScalingMember) (fsm.LaunchConfiguration, bool) {
-	x, ok := fsm.LaunchConfigurations.Get(v, fsm.LaunchConfigurationKey(m.Account, m.Configuration))
+func configurationOf(v *fsm.View, m *scalingfsm.ScalingMember) (scalingfsm.LaunchConfiguration, bool) {
+	x, ok := scalingfsm.LaunchConfigurations.Get(v, scalingfsm.LaunchConfigurationKey(m.Account, m.Configuration))
 	return x, ok && x.Created <= m.Launched
 }

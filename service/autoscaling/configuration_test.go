@@ -11,6 +11,7 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 type configuration = sdk.CreateLaunchConfigurationInput
@@ -129,8 +130,8 @@ func TestAnInvalidLaunchConfigurationIsRefused(t *testing.T) {
 
 func TestMetricsCountTheWarmPool(t *testing.T) {
 	l := look{
-		ScalingGroup: fsm.ScalingGroup{Max: 6, Desired: 1}, pool: &types.WarmPoolConfiguration{MinSize: aws.Int32(2)},
-		members: []fsm.ScalingMember{
+		ScalingGroup: scalingfsm.ScalingGroup{Max: 6, Desired: 1}, pool: &types.WarmPoolConfiguration{MinSize: aws.Int32(2)},
+		members: []scalingfsm.ScalingMember{
 			{State: inService}, {State: warmedStopped}, {State: warmedRunning}, {State: warmedWait},
 			{State: warmedPrefix + terminating},
 		},

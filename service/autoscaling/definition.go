@@ -16,6 +16,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // definition is what a group was asked for. Its record has it in JSON, without name, sizes and tags.
@@ -36,7 +37,7 @@ var constants = operation.Constants{
 }
 
 // decode reads a group's definition.
-func decode(g *fsm.ScalingGroup) (out definition, err error) {
+func decode(g *scalingfsm.ScalingGroup) (out definition, err error) {
 	if err := json.Unmarshal(g.Definition, &out); err != nil {
 		return out, fmt.Errorf("definition of the Auto Scaling group %s: %w", g.Name, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // pages are the limits of MaxRecords.
@@ -19,15 +20,15 @@ var pages = operation.Limits{Least: 1, Most: 100, Usual: 50}
 
 // row is a group with its instances.
 type row struct {
-	fsm.ScalingGroup
+	scalingfsm.ScalingGroup
 	def     definition
-	members []fsm.ScalingMember
+	members []scalingfsm.ScalingMember
 	zones   []string
 	pool    *types.WarmPoolConfiguration
 	pooled  int32 // instances in the warm pool
 }
 
-func plainTags(g *fsm.ScalingGroup) []fsm.Tag {
+func plainTags(g *scalingfsm.ScalingGroup) []fsm.Tag {
 	out := make([]fsm.Tag, len(g.Tags))
 	for i, t := range g.Tags {
 		out[i] = t.Tag
@@ -41,7 +42,7 @@ func (s *Service) DescribeAutoScalingGroups(ctx context.Context, c *principal.Ca
 		Filters: operation.Filters[row]{Tags: func(r row) []fsm.Tag { return plainTags(&r.ScalingGroup) }},
 		Limits:  pages, Key: func(r row) string { return r.Name },
 		Rows: func(v *fsm.View) (rows []row, err error) {
-			for _, g := range fsm.ScalingGroups.Scan(v, fsm.ScalingGroupKey(account(c), "")) {
+			for _, g := range scalingfsm.ScalingGroups.Scan(v, scalingfsm.ScalingGroupKey(account(c), "")) {
 				if !among(in.AutoScalingGroupNames, g.Name) {
 					continue
 				}
@@ -53,10 +54,10 @@ func (s *Service) DescribeAutoScalingGroups(ctx context.Context, c *principal.Ca
 				if sites, err := sitesOf(v, g.Account, &r.def); err == nil { // a subnet may be gone
 					r.zones = zonesOf(sites)
 				}
-				if r.pool, err = poolOf(fsm.ScalingParts.Get(v, poolKey(&g))); err != nil {
+				if r.pool, err = poolOf(scalingfsm.ScalingParts.Get(v, poolKey(&g))); err != nil {
 					return nil, err
 				}
-				for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
+				for _, m := range scalingfsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
 					if m.Warmed() {
 						r.pooled++
 					} else if in.IncludeInstances == nil || *in.IncludeInstances {
@@ -85,7 +86,7 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 		AvailabilityZoneDistribution: &types.AvailabilityZoneDistribution{CapacityDistributionStrategy: types.CapacityDistributionStrategyBalancedBestEffort},
 		TargetGroupARNs:              append([]string{}, d.TargetGroupARNs...), LoadBalancerNames: []string{}, TrafficSources: []types.TrafficSourceIdentifier{},
 		Instances: operation.Each(r.members, instanceOut), EnabledMetrics: metricsOut(&g), SuspendedProcesses: []types.SuspendedProcess{},
-		Tags: operation.Each(g.Tags, func(t fsm.ScalingTag) types.TagDescription { return tagOut(g.Name, t) }),
+		Tags: operation.Each(g.Tags, func(t scalingfsm.ScalingTag) types.TagDescription { return tagOut(g.Name, t) }),
 	}
 	if aws.ToInt32(out.DefaultInstanceWarmup) < 0 {
 		out.DefaultInstanceWarmup = nil // a request takes it back so
@@ -108,7 +109,7 @@ func (s *Service) groupOut(r row) types.AutoScalingGroup {
 	return out
 }
 
-func instanceOut(m fsm.ScalingMember) types.Instance {
+func instanceOut(m scalingfsm.ScalingMember) types.Instance {
 	return types.Instance{
 		InstanceId: aws.String(string(m.Instance)), AvailabilityZone: &m.Zone, InstanceType: &m.Type, LifecycleState: types.LifecycleState(m.State), HealthStatus: aws.String(healthOf(&m)),
 		ProtectedFromScaleIn: &m.Protected, LaunchTemplate: templateOut(&m), WeightedCapacity: weightOut(&m),
@@ -116,14 +117,14 @@ func instanceOut(m fsm.ScalingMember) types.Instance {
 	}
 }
 
-func healthOf(m *fsm.ScalingMember) string {
+func healthOf(m *scalingfsm.ScalingMember) string {
 	if m.Unhealthy != "" {
 		return unhealthy
 	}
 	return healthy
 }
 
-func templateOut(m *fsm.ScalingMember) *types.LaunchTemplateSpecification {
+func templateOut(m *scalingfsm.ScalingMember) *types.LaunchTemplateSpecification {
 	if m.Template == "" {
 		return nil
 	}
@@ -132,10 +133,10 @@ func templateOut(m *fsm.ScalingMember) *types.LaunchTemplateSpecification {
 
 // DescribeAutoScalingInstances describes the instances of the account's groups.
 func (s *Service) DescribeAutoScalingInstances(ctx context.Context, c *principal.Caller, in *sdk.DescribeAutoScalingInstancesInput) (*sdk.DescribeAutoScalingInstancesOutput, error) {
-	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[fsm.ScalingMember]{
-		Limits: operation.Limits{Least: 1, Most: 50, Usual: 50}, Key: func(m fsm.ScalingMember) string { return string(m.Instance) },
-		Rows: func(v *fsm.View) (rows []fsm.ScalingMember, err error) {
-			for _, m := range fsm.ScalingMembers.By(v, fsm.ByAccount, c.Account) {
+	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[scalingfsm.ScalingMember]{
+		Limits: operation.Limits{Least: 1, Most: 50, Usual: 50}, Key: func(m scalingfsm.ScalingMember) string { return string(m.Instance) },
+		Rows: func(v *fsm.View) (rows []scalingfsm.ScalingMember, err error) {
+			for _, m := range scalingfsm.ScalingMembers.By(v, fsm.ByAccount, c.Account) {
 				if among(in.InstanceIds, string(m.Instance)) {
 					rows = append(rows, m)
 				}
@@ -143,7 +144,7 @@ func (s *Service) DescribeAutoScalingInstances(ctx context.Context, c *principal
 			return rows, nil
 		},
 	})
-	return &sdk.DescribeAutoScalingInstancesOutput{NextToken: next, AutoScalingInstances: operation.Each(rows, func(m fsm.ScalingMember) types.AutoScalingInstanceDetails {
+	return &sdk.DescribeAutoScalingInstancesOutput{NextToken: next, AutoScalingInstances: operation.Each(rows, func(m scalingfsm.ScalingMember) types.AutoScalingInstanceDetails {
 		return types.AutoScalingInstanceDetails{
 			InstanceId: aws.String(string(m.Instance)), AutoScalingGroupName: &m.GroupName, AvailabilityZone: &m.Zone, InstanceType: &m.Type, LifecycleState: &m.State,
 			HealthStatus: aws.String(map[string]string{healthy: "HEALTHY", unhealthy: "UNHEALTHY"}[healthOf(&m)]), ProtectedFromScaleIn: &m.Protected, LaunchTemplate: templateOut(&m),

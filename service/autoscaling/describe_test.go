@@ -15,6 +15,7 @@ import (
 	"hive/awsd/api/autoscalingapi"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 	"hive/service/iam/actions"
 )
 
@@ -166,7 +167,7 @@ func TestGroupsThatCannotBeAreRefused(t *testing.T) {
 		ec2test.WantAnswer(t, message, err, code, message)
 	}
 	r.View(func(v *fsm.View) {
-		if n := fsm.UsedOf(v, ec2test.AliceID, fsm.ScalingGroups.Is.Quota); n != 1 {
+		if n := fsm.UsedOf(v, ec2test.AliceID, scalingfsm.ScalingGroups.Is.Quota); n != 1 {
 			t.Errorf("there are %d groups", n)
 		}
 	})
@@ -219,7 +220,7 @@ func TestAnUpdateReplacesWhatItNames(t *testing.T) {
 func TestTheAuditTrailNamesGroups(t *testing.T) {
 	r := newRig(t)
 	r.create("web", 0, 1, 0)
-	needs := actions.New(ec2test.Region, r.Group.View).Access("autoscaling")(ec2test.Alice, "DeleteAutoScalingGroup", &sdk.DeleteAutoScalingGroupInput{AutoScalingGroupName: aws.String("web")})
+	needs := actions.New(ec2test.Region, r.Group.View, permissions).Access("autoscaling")(ec2test.Alice, "DeleteAutoScalingGroup", &sdk.DeleteAutoScalingGroupInput{AutoScalingGroupName: aws.String("web")})
 	arn := *r.group("web").AutoScalingGroupARN
 	if needs[0].Resource != arn {
 		t.Errorf("the permission is for %s, and the group is %s", needs[0].Resource, arn)

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // fit begins launches and terminations until the group has the size that it wants now. launches are those that have no instance yet.
@@ -25,7 +26,7 @@ func (l *look) fit(launches int32) error {
 			return l.shrink()
 		}
 	case have >= l.want && launches == 0 && !l.Ending:
-		if l.Why != "" && !slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool { return counts(&m) && m.State != inService }) {
+		if l.Why != "" && !slices.ContainsFunc(l.members, func(m scalingfsm.ScalingMember) bool { return counts(&m) && m.State != inService }) {
 			l.Why, l.edited = "", true
 		}
 		return l.renew()
@@ -40,8 +41,8 @@ func (l *look) grow(have, launches int32) error {
 		count, step = 1-launches, l.want-have
 	}
 	for n := have; n < have+count; n++ {
-		_, err := l.begin(fsm.ScalingActivity{
-			Status: fsm.ActivityWaits, Description: "Launching a new EC2 instance", Cause: l.grown(n, n+step),
+		_, err := l.begin(scalingfsm.ScalingActivity{
+			Status: scalingfsm.ActivityWaits, Description: "Launching a new EC2 instance", Cause: l.grown(n, n+step),
 		})
 		if err != nil {
 			return err
@@ -83,8 +84,8 @@ func (l *look) renew() error {
 		return nil
 	}
 	live := slices.DeleteFunc(slices.Clone(l.members), warmed)
-	oldest := slices.MinFunc(live, func(a, b fsm.ScalingMember) int { return cmp.Compare(a.Launched, b.Launched) })
-	busy := slices.ContainsFunc(live, func(m fsm.ScalingMember) bool { return m.State != inService })
+	oldest := slices.MinFunc(live, func(a, b scalingfsm.ScalingMember) int { return cmp.Compare(a.Launched, b.Launched) })
+	busy := slices.ContainsFunc(live, func(m scalingfsm.ScalingMember) bool { return m.State != inService })
 	if busy || !l.aged(&oldest) {
 		return nil
 	}
@@ -97,8 +98,8 @@ func (l *look) renew() error {
 
 // victim returns the instance that is terminated next. A group that is deleted terminates all, others only those that count for their size
 // and are not protected, and without which it still has the capacity that it wants.
-func (l *look) victim() *fsm.ScalingMember {
-	var from []*fsm.ScalingMember
+func (l *look) victim() *scalingfsm.ScalingMember {
+	var from []*scalingfsm.ScalingMember
 	zones, surplus := map[string]int32{}, l.size()-l.want
 	for i := range l.members {
 		m := &l.members[i]
@@ -116,14 +117,14 @@ func (l *look) victim() *fsm.ScalingMember {
 	if len(from) == 0 {
 		return nil
 	}
-	from = least(from, func(m *fsm.ScalingMember) int64 {
+	from = least(from, func(m *scalingfsm.ScalingMember) int64 {
 		if l.due[m.Instance] != "" {
 			return 0 // it would be replaced anyway
 		}
 		return 1
 	})
 	from = l.inSurplusMarket(from)
-	from = least(from, func(m *fsm.ScalingMember) int64 { return -int64(zones[m.Zone]) })
+	from = least(from, func(m *scalingfsm.ScalingMember) int64 { return -int64(zones[m.Zone]) })
 	policies := l.def.TerminationPolicies
 	if len(policies) == 0 {
 		policies = []string{"Default"}
@@ -138,14 +139,14 @@ func (l *look) victim() *fsm.ScalingMember {
 
 // ranks returns what a termination policy goes by: instances with the lowest rank are terminated first.
 // Source: "Control which Auto Scaling instances terminate during scale in", Amazon EC2 Auto Scaling User Guide.
-func (l *look) ranks(policy string) []func(*fsm.ScalingMember) int64 {
-	templates := func(m *fsm.ScalingMember) int64 {
+func (l *look) ranks(policy string) []func(*scalingfsm.ScalingMember) int64 {
+	templates := func(m *scalingfsm.ScalingMember) int64 {
 		if !l.uses(m.Template) {
 			return -1
 		}
 		return m.Version
 	}
-	configurations := func(m *fsm.ScalingMember) int64 {
+	configurations := func(m *scalingfsm.ScalingMember) int64 {
 		if m.Configuration == "" || l.matches(m) {
 			return math.MaxInt64
 		}
@@ -154,22 +155,22 @@ func (l *look) ranks(policy string) []func(*fsm.ScalingMember) int64 {
 		}
 		return 0
 	}
-	hour := func(m *fsm.ScalingMember) int64 {
+	hour := func(m *scalingfsm.ScalingMember) int64 {
 		return -(l.now.Sub(time.UnixMilli(m.Launched)) % time.Hour).Milliseconds()
 	}
 	switch policy {
 	case "OldestInstance":
-		return []func(*fsm.ScalingMember) int64{func(m *fsm.ScalingMember) int64 { return m.Launched }}
+		return []func(*scalingfsm.ScalingMember) int64{func(m *scalingfsm.ScalingMember) int64 { return m.Launched }}
 	case "NewestInstance":
-		return []func(*fsm.ScalingMember) int64{func(m *fsm.ScalingMember) int64 { return -m.Launched }}
+		return []func(*scalingfsm.ScalingMember) int64{func(m *scalingfsm.ScalingMember) int64 { return -m.Launched }}
 	case "OldestLaunchTemplate":
-		return []func(*fsm.ScalingMember) int64{templates}
+		return []func(*scalingfsm.ScalingMember) int64{templates}
 	case "ClosestToNextInstanceHour":
-		return []func(*fsm.ScalingMember) int64{hour}
+		return []func(*scalingfsm.ScalingMember) int64{hour}
 	case "OldestLaunchConfiguration":
-		return []func(*fsm.ScalingMember) int64{configurations}
+		return []func(*scalingfsm.ScalingMember) int64{configurations}
 	}
-	return []func(*fsm.ScalingMember) int64{configurations, templates, hour} // Default and AllocationStrategy
+	return []func(*scalingfsm.ScalingMember) int64{configurations, templates, hour} // Default and AllocationStrategy
 }
 
 // uses tells whether the group launches from a template now.
@@ -180,7 +181,7 @@ func (l *look) uses(id fsm.LaunchTemplateID) bool {
 }
 
 // least returns the instances with the lowest rank.
-func least(from []*fsm.ScalingMember, rank func(*fsm.ScalingMember) int64) (out []*fsm.ScalingMember) {
+func least(from []*scalingfsm.ScalingMember, rank func(*scalingfsm.ScalingMember) int64) (out []*scalingfsm.ScalingMember) {
 	low := rank(from[0])
 	for _, m := range from {
 		low = min(low, rank(m))

@@ -10,8 +10,8 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
-	"hive/fsm"
 	"hive/service"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 func FuzzAdjustment(f *testing.F) {
@@ -46,9 +46,9 @@ func FuzzTargetTracking(f *testing.F) {
 			return
 		}
 		s := &Service{cfg: Config{Env: service.Env{Clock: time.Now}, Metrics: &rig{values: []float64{value}}}}
-		g := &fsm.ScalingGroup{Desired: 4, Definition: []byte("{}")}
+		g := &scalingfsm.ScalingGroup{Desired: 4, Definition: []byte("{}")}
 		policy := &sdk.PutScalingPolicyInput{TargetTrackingConfiguration: config}
-		n, _, err := s.aim(t.Context(), g, nil, &fsm.ScalingPart{}, policy)
+		n, _, err := s.aim(t.Context(), g, nil, &scalingfsm.ScalingPart{}, policy)
 		if err != nil || n < 0 || value > target && n < g.Desired || value <= target && n > g.Desired {
 			t.Errorf("%v for a target of %v: %d instances, %v", value, target, n, err)
 		}

@@ -13,6 +13,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // CreateAutoScalingGroup creates a group. Its instances follow.
@@ -32,8 +33,8 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 	if err != nil {
 		return nil, err
 	}
-	g := fsm.ScalingGroup{
-		ID: fsm.ScalingGroupID("asg-" + id), Account: account(c), Name: *in.AutoScalingGroupName, Min: *in.MinSize, Max: *in.MaxSize, Desired: *in.MinSize, Created: s.cfg.Clock().UnixMilli(), Tags: tags,
+	g := scalingfsm.ScalingGroup{
+		ID: scalingfsm.ScalingGroupID("asg-" + id), Account: account(c), Name: *in.AutoScalingGroupName, Min: *in.MinSize, Max: *in.MaxSize, Desired: *in.MinSize, Created: s.cfg.Clock().UnixMilli(), Tags: tags,
 	}
 	if in.DesiredCapacity != nil {
 		g.Desired = *in.DesiredCapacity
@@ -67,7 +68,7 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 		return nil, err
 	}
 	return &sdk.CreateAutoScalingGroupOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		if _, exists := fsm.ScalingGroups.Read(d, g.Key()); exists {
+		if _, exists := scalingfsm.ScalingGroups.Read(d, g.Key()); exists {
 			return nameIsFree(d.View(), &g)
 		}
 		for _, h := range in.LifecycleHookSpecificationList {
@@ -76,19 +77,19 @@ func (s *Service) CreateAutoScalingGroup(ctx context.Context, c *principal.Calle
 			}
 		}
 		g.AsRole = fsm.LevelReached(d.View(), 3)
-		fsm.ScalingGroups.Save(d, g.Key(), g)
+		scalingfsm.ScalingGroups.Save(d, g.Key(), g)
 		return holdConfiguration(d, g.Account, in.LaunchConfigurationName)
 	})
 }
 
-func nameIsFree(v *fsm.View, g *fsm.ScalingGroup) error {
-	if fsm.ScalingGroups.Has(v, g.Key()) {
+func nameIsFree(v *fsm.View, g *scalingfsm.ScalingGroup) error {
+	if scalingfsm.ScalingGroups.Has(v, g.Key()) {
 		return bad("AlreadyExists", "AutoScalingGroup by this name already exists - A group with the name %s already exists", g.Name)
 	}
 	return nil
 }
 
-func checkSizes(g *fsm.ScalingGroup) error {
+func checkSizes(g *scalingfsm.ScalingGroup) error {
 	switch {
 	case g.Min < 0:
 		return invalid("Min bound, %d, must not be negative", g.Min)
@@ -108,7 +109,7 @@ func (s *Service) UpdateAutoScalingGroup(ctx context.Context, c *principal.Calle
 	}
 	defines := len(more) > 0 || in.PlacementGroup != nil
 	if defines {
-		var g fsm.ScalingGroup
+		var g scalingfsm.ScalingGroup
 		err := s.steps.Read(ctx, func(v *fsm.View) (err error) {
 			if g, err = s.groupOf(v, account(c), *in.AutoScalingGroupName); err == nil {
 				g.Definition, err = s.define(v, g.Account, g.Definition, in)
@@ -166,7 +167,7 @@ func (l *look) redefine(in *sdk.UpdateAutoScalingGroupInput) (err error) {
 	if err := l.checkUpdate(in); err != nil {
 		return err
 	}
-	if l.Definition, err = l.define(l.d.View(), l.Account, l.Definition, in); err != nil {
+	if l.ScalingGroup.Definition, err = l.define(l.d.View(), l.Account, l.ScalingGroup.Definition, in); err != nil {
 		return err
 	}
 	if l.def, err = decode(&l.ScalingGroup); err != nil {
@@ -176,8 +177,8 @@ func (l *look) redefine(in *sdk.UpdateAutoScalingGroupInput) (err error) {
 }
 
 // groupOf returns an account's group.
-func (s *Service) groupOf(v *fsm.View, owner fsm.AccountID, name string) (fsm.ScalingGroup, error) {
-	g, ok := fsm.ScalingGroups.Get(v, fsm.ScalingGroupKey(owner, name))
+func (s *Service) groupOf(v *fsm.View, owner fsm.AccountID, name string) (scalingfsm.ScalingGroup, error) {
+	g, ok := scalingfsm.ScalingGroups.Get(v, scalingfsm.ScalingGroupKey(owner, name))
 	if !ok {
 		return g, invalid("AutoScalingGroup name not found - %s", name)
 	}
@@ -192,12 +193,12 @@ func (s *Service) DeleteAutoScalingGroup(ctx context.Context, c *principal.Calle
 			return err
 		}
 		launches := 0
-		for range fsm.ScalingActivities.ReadBy(d, fsm.ByUnfinished, string(l.ID)) {
+		for range scalingfsm.ScalingActivities.ReadBy(d, fsm.ByUnfinished, string(l.ID)) {
 			launches++
 		}
 		switch {
 		case len(l.members) == 0 && launches == 0:
-			fsm.ScalingGroups.Remove(d, l.ScalingGroup.Key())
+			scalingfsm.ScalingGroups.Remove(d, l.ScalingGroup.Key())
 			return nil
 		case aws.ToBool(in.ForceDelete):
 			l.Ending, l.Min, l.Max = true, 0, 0

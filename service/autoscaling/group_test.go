@@ -15,6 +15,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 func TestAGroupGrowsAndShrinks(t *testing.T) {
@@ -76,7 +77,7 @@ func TestAGroupGrowsAndShrinks(t *testing.T) {
 	}
 	r.settle()
 	r.View(func(v *fsm.View) {
-		for _, g := range fsm.ScalingGroups.Scan(v, "") {
+		for _, g := range scalingfsm.ScalingGroups.Scan(v, "") {
 			t.Errorf("%s is left", g.Name)
 		}
 		for _, i := range fsm.Instances.Scan(v, "") {
@@ -143,11 +144,11 @@ func TestALaunchHappensOnce(t *testing.T) {
 	r := newRig(t)
 	r.create("web", 1, 1, 1)
 	r.NoError(r.scaling.reconcileAll(t.Context(), &r.seen)) // records the launch
-	var a fsm.ScalingActivity
-	var g fsm.ScalingGroup
+	var a scalingfsm.ScalingActivity
+	var g scalingfsm.ScalingGroup
 	r.View(func(v *fsm.View) {
-		for _, a = range fsm.ScalingActivities.Scan(v, "") {
-			g, _ = fsm.ScalingGroups.Get(v, fsm.ScalingGroupKey(a.Account, a.GroupName))
+		for _, a = range scalingfsm.ScalingActivities.Scan(v, "") {
+			g, _ = scalingfsm.ScalingGroups.Get(v, scalingfsm.ScalingGroupKey(a.Account, a.GroupName))
 		}
 	})
 	def, err := decode(&g)
@@ -163,7 +164,7 @@ func TestALaunchHappensOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := r.scaling.giveUp(t.Context(), a, fsm.ActivityFailed, "late"); err != nil {
+	if err := r.scaling.giveUp(t.Context(), a, scalingfsm.ActivityFailed, "late"); err != nil {
 		t.Fatal(err)
 	}
 	r.settle()
@@ -175,10 +176,10 @@ func TestALaunchHappensOnce(t *testing.T) {
 	r.create("other", 0, 1, 1)
 	r.NoError(r.scaling.reconcileAll(t.Context(), &r.seen))
 	r.View(func(v *fsm.View) {
-		for _, a = range fsm.ScalingActivities.Scan(v, fsm.Key(ec2test.AliceID, "other", "")) {
+		for _, a = range scalingfsm.ScalingActivities.Scan(v, fsm.Key(ec2test.AliceID, "other", "")) {
 		}
 	})
-	if err := r.scaling.giveUp(t.Context(), a, fsm.ActivityCancelled, "not needed"); err != nil {
+	if err := r.scaling.giveUp(t.Context(), a, scalingfsm.ActivityCancelled, "not needed"); err != nil {
 		t.Fatal(err)
 	}
 	tries[0].ClientToken = &a.ID
@@ -277,9 +278,9 @@ func TestSubnetsJoinTheInterfacesOfATemplate(t *testing.T) {
 
 func TestTerminationPolicies(t *testing.T) {
 	now := time.Unix(1_000_000, 0)
-	members := func() []fsm.ScalingMember {
+	members := func() []scalingfsm.ScalingMember {
 		at := func(minutes int) int64 { return now.Add(-time.Duration(minutes) * time.Minute).UnixMilli() }
-		return []fsm.ScalingMember{
+		return []scalingfsm.ScalingMember{
 			{Instance: "i-old", Zone: "a", State: inService, Template: "lt-1", Version: 3, Launched: at(130)},
 			{Instance: "i-former", Zone: "a", State: inService, Template: "lt-1", Version: 2, Launched: at(100)},
 			{Instance: "i-new", Zone: "a", State: inService, Template: "lt-1", Version: 3, Launched: at(59)},

@@ -14,6 +14,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 const (
@@ -51,7 +52,7 @@ func checkHook(h *types.LifecycleHookSpecification) error {
 }
 
 // testHook checks a hook, and sends a test message to its target.
-func (s *Service) testHook(ctx context.Context, g *fsm.ScalingGroup, h types.LifecycleHookSpecification) error {
+func (s *Service) testHook(ctx context.Context, g *scalingfsm.ScalingGroup, h types.LifecycleHookSpecification) error {
 	if err := checkHook(&h); err != nil || h.NotificationTargetARN == nil {
 		return err
 	}
@@ -59,7 +60,7 @@ func (s *Service) testHook(ctx context.Context, g *fsm.ScalingGroup, h types.Lif
 	if err != nil {
 		return err
 	}
-	m := s.from(g, fsm.ScalingMessage{
+	m := s.from(g, scalingfsm.ScalingMessage{
 		Destination: *h.NotificationTargetARN, Role: *h.RoleARN, Subject: "Auto Scaling: test notification", Fields: s.testFields(g, id),
 	})
 	own := principal.AccountOf(m.Role) == string(g.Account)
@@ -75,7 +76,7 @@ func (s *Service) testHook(ctx context.Context, g *fsm.ScalingGroup, h types.Lif
 
 // PutLifecycleHook has instances wait when they are launched or terminated, until somebody lets them go on.
 func (s *Service) PutLifecycleHook(ctx context.Context, c *principal.Caller, in *sdk.PutLifecycleHookInput) (*sdk.PutLifecycleHookOutput, error) {
-	var g fsm.ScalingGroup
+	var g scalingfsm.ScalingGroup
 	var h types.LifecycleHookSpecification
 	err := s.steps.Read(ctx, func(v *fsm.View) (err error) {
 		if g, err = s.groupOf(v, account(c), *in.AutoScalingGroupName); err == nil {
@@ -103,8 +104,8 @@ func (s *Service) PutLifecycleHook(ctx context.Context, c *principal.Caller, in 
 }
 
 // nextHook returns a hook as a request defines it. What the request omits stays as it is.
-func nextHook(v *fsm.View, g *fsm.ScalingGroup, in *sdk.PutLifecycleHookInput) (h types.LifecycleHookSpecification, err error) {
-	if have, ok := fsm.ScalingParts.Get(v, fsm.ScalingPartKey(g.Account, g.Name, fsm.ScalingHook, *in.LifecycleHookName)); ok {
+func nextHook(v *fsm.View, g *scalingfsm.ScalingGroup, in *sdk.PutLifecycleHookInput) (h types.LifecycleHookSpecification, err error) {
+	if have, ok := scalingfsm.ScalingParts.Get(v, scalingfsm.ScalingPartKey(g.Account, g.Name, scalingfsm.ScalingHook, *in.LifecycleHookName)); ok {
 		h, err = read[types.LifecycleHookSpecification](&have)
 	}
 	return types.LifecycleHookSpecification{
@@ -115,11 +116,11 @@ func nextHook(v *fsm.View, g *fsm.ScalingGroup, in *sdk.PutLifecycleHookInput) (
 	}, err
 }
 
-func (s *Service) putHook(d *fsm.Draft, g *fsm.ScalingGroup, h types.LifecycleHookSpecification) error {
+func (s *Service) putHook(d *fsm.Draft, g *scalingfsm.ScalingGroup, h types.LifecycleHookSpecification) error {
 	if err := checkHook(&h); err != nil {
 		return err
 	}
-	_, err := s.put(d, g, fsm.ScalingHook, *h.LifecycleHookName, h)
+	_, err := s.put(d, g, scalingfsm.ScalingHook, *h.LifecycleHookName, h)
 	return err
 }
 
@@ -130,11 +131,11 @@ func (s *Service) DeleteLifecycleHook(ctx context.Context, c *principal.Caller, 
 		if err != nil {
 			return err
 		}
-		key := fsm.ScalingPartKey(l.Account, l.Name, fsm.ScalingHook, *in.LifecycleHookName)
-		if _, ok := fsm.ScalingParts.Read(d, key); !ok {
+		key := scalingfsm.ScalingPartKey(l.Account, l.Name, scalingfsm.ScalingHook, *in.LifecycleHookName)
+		if _, ok := scalingfsm.ScalingParts.Read(d, key); !ok {
 			return invalid("No Lifecycle Hook found with name %s", *in.LifecycleHookName)
 		}
-		fsm.ScalingParts.Remove(d, key)
+		scalingfsm.ScalingParts.Remove(d, key)
 		for i := range l.members {
 			m := &l.members[i]
 			for j := range m.Hooks {
@@ -150,20 +151,20 @@ func (s *Service) DeleteLifecycleHook(ctx context.Context, c *principal.Caller, 
 
 // DescribeLifecycleHooks describes the hooks of a group.
 func (s *Service) DescribeLifecycleHooks(ctx context.Context, c *principal.Caller, in *sdk.DescribeLifecycleHooksInput) (*sdk.DescribeLifecycleHooksOutput, error) {
-	all, _, err := s.parts(ctx, c, in, fsm.ScalingHook, in.AutoScalingGroupName, in.LifecycleHookNames)
+	all, _, err := s.parts(ctx, c, in, scalingfsm.ScalingHook, in.AutoScalingGroupName, in.LifecycleHookNames)
 	if err != nil {
 		return nil, err
 	}
-	out, err := describe(all, func(p *fsm.ScalingPart, h *types.LifecycleHook) {
+	out, err := describe(all, func(p *scalingfsm.ScalingPart, h *types.LifecycleHook) {
 		h.AutoScalingGroupName, h.GlobalTimeout = &p.GroupName, aws.Int32(min(longestHooks, 100**h.HeartbeatTimeout))
 	})
 	return &sdk.DescribeLifecycleHooksOutput{LifecycleHooks: out}, err
 }
 
 // hold has an instance wait for the hooks of a transition, and reports whether there are any.
-func (l *look) hold(m *fsm.ScalingMember, transition string) (bool, error) {
+func (l *look) hold(m *scalingfsm.ScalingMember, transition string) (bool, error) {
 	m.Hooks = nil
-	for _, p := range partsOf(l.d.View(), &l.ScalingGroup, fsm.ScalingHook) {
+	for _, p := range partsOf(l.d.View(), &l.ScalingGroup, scalingfsm.ScalingHook) {
 		h, err := read[types.LifecycleHookSpecification](&p)
 		if err != nil {
 			return false, err
@@ -179,7 +180,7 @@ func (l *look) hold(m *fsm.ScalingMember, transition string) (bool, error) {
 			l.asked[token] = h
 		}
 		after := func(seconds int32) int64 { return l.now.Add(time.Duration(seconds) * time.Second).UnixMilli() }
-		m.Hooks = append(m.Hooks, fsm.HookWait{
+		m.Hooks = append(m.Hooks, scalingfsm.HookWait{
 			Name: p.Name, Token: token, Deadline: after(*h.HeartbeatTimeout), Limit: after(min(longestHooks, 100**h.HeartbeatTimeout)), Abandon: *h.DefaultResult == abandon, Metadata: aws.ToString(h.NotificationMetadata),
 		})
 	}
@@ -187,7 +188,7 @@ func (l *look) hold(m *fsm.ScalingMember, transition string) (bool, error) {
 }
 
 // ask sends the messages of the hooks that an instance has begun to wait for.
-func (l *look) ask(m *fsm.ScalingMember) {
+func (l *look) ask(m *scalingfsm.ScalingMember) {
 	origin, destination := m.Move()
 	for _, wait := range m.Hooks {
 		h, ok := l.asked[wait.Token]
@@ -202,7 +203,7 @@ func (l *look) ask(m *fsm.ScalingMember) {
 		if wait.Metadata != "" {
 			fields["NotificationMetadata"] = wait.Metadata
 		}
-		l.post(l.d, &l.ScalingGroup, wait.Token, fsm.ScalingMessage{
+		l.post(l.d, &l.ScalingGroup, wait.Token, scalingfsm.ScalingMessage{
 			Destination: *h.NotificationTargetARN, Role: *h.RoleARN, Fields: fields,
 			Subject: "Auto Scaling: lifecycle action for instance " + string(m.Instance) + " in progress",
 		})
@@ -210,7 +211,7 @@ func (l *look) ask(m *fsm.ScalingMember) {
 }
 
 // release lets an instance go on whose hooks are all over.
-func (l *look) release(m *fsm.ScalingMember) error {
+func (l *look) release(m *scalingfsm.ScalingMember) error {
 	for _, h := range m.Hooks {
 		if l.now.UnixMilli() < h.Deadline {
 			continue
@@ -218,7 +219,7 @@ func (l *look) release(m *fsm.ScalingMember) error {
 		if h.Abandon && !m.Ends() {
 			return l.abandoned(m, h, "Heartbeat Timeout")
 		}
-		m.Hooks = slices.DeleteFunc(slices.Clone(m.Hooks), func(o fsm.HookWait) bool { return o.Token == h.Token })
+		m.Hooks = slices.DeleteFunc(slices.Clone(m.Hooks), func(o scalingfsm.HookWait) bool { return o.Token == h.Token })
 		l.changed[m.Instance] = true
 	}
 	switch {
@@ -234,8 +235,8 @@ func (l *look) release(m *fsm.ScalingMember) error {
 }
 
 // abandoned has an instance terminated that was not to be put into service.
-func (l *look) abandoned(m *fsm.ScalingMember, h fsm.HookWait, why string) error {
-	l.finish(m, fsm.ActivityCancelled, "Instance failed to complete user's Lifecycle Action: Lifecycle Action with token "+h.Token+" was abandoned: "+why)
+func (l *look) abandoned(m *scalingfsm.ScalingMember, h scalingfsm.HookWait, why string) error {
+	l.finish(m, scalingfsm.ActivityCancelled, "Instance failed to complete user's Lifecycle Action: Lifecycle Action with token "+h.Token+" was abandoned: "+why)
 	l.failed()
 	_, err := l.end(m, l.out("a lifecycle action that was abandoned."))
 	return err
@@ -245,7 +246,7 @@ func (l *look) abandoned(m *fsm.ScalingMember, h fsm.HookWait, why string) error
 type waited struct{ group, hook, instance, token *string }
 
 // waiting finds the hook that a request means, and has change decide about it.
-func (s *Service) waiting(ctx context.Context, c *principal.Caller, x waited, change func(l *look, m *fsm.ScalingMember, h int) error) error {
+func (s *Service) waiting(ctx context.Context, c *principal.Caller, x waited, change func(l *look, m *scalingfsm.ScalingMember, h int) error) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		l, err := s.see(d, account(c), *x.group)
 		if err != nil {
@@ -275,7 +276,7 @@ func (s *Service) CompleteLifecycleAction(ctx context.Context, c *principal.Call
 	if r := strings.ToUpper(*in.LifecycleActionResult); r != proceed && r != abandon {
 		return nil, invalid("Valid lifecycle action results are: [%s, %s].", proceed, abandon)
 	}
-	return &sdk.CompleteLifecycleActionOutput{}, s.waiting(ctx, c, waited{in.AutoScalingGroupName, in.LifecycleHookName, in.InstanceId, in.LifecycleActionToken}, func(l *look, m *fsm.ScalingMember, h int) error {
+	return &sdk.CompleteLifecycleActionOutput{}, s.waiting(ctx, c, waited{in.AutoScalingGroupName, in.LifecycleHookName, in.InstanceId, in.LifecycleActionToken}, func(l *look, m *scalingfsm.ScalingMember, h int) error {
 		if strings.EqualFold(*in.LifecycleActionResult, abandon) {
 			if !m.Ends() {
 				return l.abandoned(m, m.Hooks[h], "Lifecycle Action Completed with ABANDON Result")
@@ -290,8 +291,8 @@ func (s *Service) CompleteLifecycleAction(ctx context.Context, c *principal.Call
 
 // RecordLifecycleActionHeartbeat gives an instance more time.
 func (s *Service) RecordLifecycleActionHeartbeat(ctx context.Context, c *principal.Caller, in *sdk.RecordLifecycleActionHeartbeatInput) (*sdk.RecordLifecycleActionHeartbeatOutput, error) {
-	return &sdk.RecordLifecycleActionHeartbeatOutput{}, s.waiting(ctx, c, waited{in.AutoScalingGroupName, in.LifecycleHookName, in.InstanceId, in.LifecycleActionToken}, func(l *look, m *fsm.ScalingMember, h int) error {
-		p, _ := fsm.ScalingParts.Get(l.d.View(), fsm.ScalingPartKey(l.Account, l.Name, fsm.ScalingHook, m.Hooks[h].Name))
+	return &sdk.RecordLifecycleActionHeartbeatOutput{}, s.waiting(ctx, c, waited{in.AutoScalingGroupName, in.LifecycleHookName, in.InstanceId, in.LifecycleActionToken}, func(l *look, m *scalingfsm.ScalingMember, h int) error {
+		p, _ := scalingfsm.ScalingParts.Get(l.d.View(), scalingfsm.ScalingPartKey(l.Account, l.Name, scalingfsm.ScalingHook, m.Hooks[h].Name))
 		def, err := read[types.LifecycleHookSpecification](&p)
 		if err != nil {
 			return err

@@ -18,6 +18,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 const (
@@ -60,7 +61,7 @@ func (r recipe) resolve(v *fsm.View, owner fsm.AccountID) (in, full *ec2.RunInst
 	if r.configuration != "" {
 		x, err := configurationNamed(v, owner, r.configuration)
 		if err == nil {
-			in, err = launchtemplate.OfConfiguration(x)
+			in, err = launchtemplate.OfConfiguration(x.Definition)
 		}
 		return in, in, err
 	}
@@ -96,7 +97,7 @@ func recipesOf(d *definition) []recipe {
 }
 
 // request returns the launch of one instance.
-func request(v *fsm.View, g *fsm.ScalingGroup, r recipe, at site) (*ec2.RunInstancesInput, error) {
+func request(v *fsm.View, g *scalingfsm.ScalingGroup, r recipe, at site) (*ec2.RunInstancesInput, error) {
 	in, full, err := r.resolve(v, g.Account)
 	if err != nil {
 		return nil, err
@@ -120,7 +121,7 @@ func request(v *fsm.View, g *fsm.ScalingGroup, r recipe, at site) (*ec2.RunInsta
 }
 
 // tryLaunch refuses a group whose instances could never be launched. That there is no room for them now is no reason.
-func (s *Service) tryLaunch(ctx context.Context, g *fsm.ScalingGroup) error {
+func (s *Service) tryLaunch(ctx context.Context, g *scalingfsm.ScalingGroup) error {
 	d, err := decode(g)
 	if err != nil {
 		return err
@@ -185,13 +186,13 @@ func codeOf(err error) string {
 
 // work is what is to be done for a group.
 type work struct {
-	group       fsm.ScalingGroup
+	group       scalingfsm.ScalingGroup
 	def         definition
 	due         map[fsm.InstanceID]string // see look
-	launch      []fsm.ScalingActivity
-	cancel      []fsm.ScalingActivity
+	launch      []scalingfsm.ScalingActivity
+	cancel      []scalingfsm.ScalingActivity
 	terminate   []fsm.InstanceID
-	start, stop []fsm.ScalingMember // on their way out of the warm pool, and into it
+	start, stop []scalingfsm.ScalingMember // on their way out of the warm pool, and into it
 }
 
 // work returns what the records ask for and is not done.
@@ -212,7 +213,7 @@ func (l *look) work() work {
 		}
 	}
 	for _, m := range l.members {
-		if phase(&m) != terminating && m.State != warmedProceed && m.Origin != fsm.FromWarmPool {
+		if phase(&m) != terminating && m.State != warmedProceed && m.Origin != scalingfsm.FromWarmPool {
 			continue
 		}
 		i, ok := fsm.Instances.Get(l.d.View(), m.Instance)
@@ -241,7 +242,7 @@ func (s *Service) do(ctx context.Context, w work) (err error) {
 		err = errors.Join(err, s.turned(ctx, m, s.cfg.Compute.Start(ctx, s.launcher(&w), m.Instance)))
 	}
 	for _, a := range w.cancel {
-		err = errors.Join(err, s.giveUp(ctx, a, fsm.ActivityCancelled, "The instance is no longer needed."))
+		err = errors.Join(err, s.giveUp(ctx, a, scalingfsm.ActivityCancelled, "The instance is no longer needed."))
 	}
 	for _, a := range w.launch {
 		if e := s.launch(ctx, &w, a); e != nil {
@@ -252,7 +253,7 @@ func (s *Service) do(ctx context.Context, w work) (err error) {
 }
 
 // launch carries out a launch that is recorded. The activity's id is its client token, so no leader launches a second instance for it.
-func (s *Service) launch(ctx context.Context, w *work, a fsm.ScalingActivity) error {
+func (s *Service) launch(ctx context.Context, w *work, a scalingfsm.ScalingActivity) error {
 	id, err := s.launched(a)
 	if err != nil {
 		return err
@@ -280,11 +281,11 @@ func (s *Service) launch(ctx context.Context, w *work, a fsm.ScalingActivity) er
 	case !errors.As(err, &e), e.Code == reused, e.Status >= 500 && e.Code != noCapacity:
 		return err // nobody knows whether there is an instance: the next look finds it, or tries again
 	}
-	return s.giveUp(ctx, a, fsm.ActivityFailed, e.Message+" Launching EC2 instance failed.")
+	return s.giveUp(ctx, a, scalingfsm.ActivityFailed, e.Message+" Launching EC2 instance failed.")
 }
 
 // launched returns the instance that a launch has made, if its maker could not record it.
-func (s *Service) launched(a fsm.ScalingActivity) (id fsm.InstanceID, err error) {
+func (s *Service) launched(a scalingfsm.ScalingActivity) (id fsm.InstanceID, err error) {
 	return id, s.cfg.Control.View(func(v *fsm.View) error {
 		if used, ok := fsm.TokenUsed(v, a.Account, launchOperation, a.ID); ok && len(used.IDs) > 0 {
 			id = fsm.InstanceID(used.IDs[0])
@@ -307,9 +308,9 @@ const launchOperation = "RunInstances"
 
 // sortSites puts the zone with the least capacity first. Among equal zones it prefers that of an unhealthy or else the
 // oldest instance, which is replaced next: a successor that launches first must not leave that zone empty.
-func sortSites(v *fsm.View, group fsm.ScalingGroupID, sites []site) {
+func sortSites(v *fsm.View, group scalingfsm.ScalingGroupID, sites []site) {
 	capacity, oldest := map[string]int32{}, map[string]int64{}
-	for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(group)) {
+	for _, m := range scalingfsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(group)) {
 		if !counts(&m) && !pooled(&m) {
 			continue
 		}
@@ -355,9 +356,9 @@ func (s *Service) tries(ctx context.Context, w *work) (out []*ec2.RunInstancesIn
 }
 
 // arrived records the instance of a launch.
-func (s *Service) arrived(ctx context.Context, w *work, a fsm.ScalingActivity, id fsm.InstanceID) error {
+func (s *Service) arrived(ctx context.Context, w *work, a scalingfsm.ScalingActivity, id fsm.InstanceID) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
-		now, ok := fsm.ScalingActivities.Read(d, a.Key())
+		now, ok := scalingfsm.ScalingActivities.Read(d, a.Key())
 		i, there := fsm.Instances.Get(d.View(), id)
 		if !ok || now.ID != a.ID || now.Ended != 0 || now.Instance != "" {
 			return nil
@@ -366,7 +367,7 @@ func (s *Service) arrived(ctx context.Context, w *work, a fsm.ScalingActivity, i
 		if err != nil {
 			return err
 		}
-		m := fsm.ScalingMember{
+		m := scalingfsm.ScalingMember{
 			Instance: id, Group: a.Group, Account: a.Account, GroupName: a.GroupName, Zone: i.Zone, Type: i.Type, Launched: i.Created, Activity: a.Number, Protected: aws.ToBool(l.def.NewInstancesProtectedFromScaleIn),
 		}
 		if !there {
@@ -376,9 +377,9 @@ func (s *Service) arrived(ctx context.Context, w *work, a fsm.ScalingActivity, i
 			m.Configuration = aws.ToString(w.def.LaunchConfigurationName)
 		}
 		m.Weight = l.weigh(&m)
-		now.Instance, now.Status, now.Description = id, fsm.ActivityPreService, a.Description+": "+string(id)
+		now.Instance, now.Status, now.Description = id, scalingfsm.ActivityPreService, a.Description+": "+string(id)
 		now.Details = fmt.Sprintf(`{"Subnet ID":%q,"Availability Zone":%q}`, i.Subnet, i.Zone)
-		fsm.ScalingActivities.Save(d, now.Key(), now)
+		scalingfsm.ScalingActivities.Save(d, now.Key(), now)
 		l.members = append(l.members, m)
 		state := pending
 		if a.Warmed {
@@ -391,7 +392,7 @@ func (s *Service) arrived(ctx context.Context, w *work, a fsm.ScalingActivity, i
 }
 
 // setTemplate records what an instance was launched from, which its tags tell.
-func setTemplate(v *fsm.View, m *fsm.ScalingMember) {
+func setTemplate(v *fsm.View, m *scalingfsm.ScalingMember) {
 	for _, t := range fsm.TagsOf(v, string(m.Instance)) {
 		switch t.Key {
 		case "aws:ec2launchtemplate:id":
@@ -404,9 +405,9 @@ func setTemplate(v *fsm.View, m *fsm.ScalingMember) {
 }
 
 // giveUp ends a launch that has made no instance. The decision uses the launch's client token, so that no other node can still carry it out.
-func (s *Service) giveUp(ctx context.Context, a fsm.ScalingActivity, status, message string) error {
+func (s *Service) giveUp(ctx context.Context, a scalingfsm.ScalingActivity, status, message string) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
-		now, ok := fsm.ScalingActivities.Read(d, a.Key())
+		now, ok := scalingfsm.ScalingActivities.Read(d, a.Key())
 		if used, _ := fsm.TokenUsed(d.View(), a.Account, launchOperation, a.ID); !ok || now.ID != a.ID || now.Ended != 0 || now.Instance != "" || len(used.IDs) > 0 {
 			return nil
 		}
@@ -415,8 +416,8 @@ func (s *Service) giveUp(ctx context.Context, a fsm.ScalingActivity, status, mes
 			return err
 		}
 		now.Ended, now.Status, now.Message = l.now.UnixMilli(), status, message
-		fsm.ScalingActivities.Save(d, now.Key(), now)
-		if status == fsm.ActivityFailed {
+		scalingfsm.ScalingActivities.Save(d, now.Key(), now)
+		if status == scalingfsm.ActivityFailed {
 			l.failed()
 			l.announce(&now)
 		}

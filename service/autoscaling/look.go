@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // States of instances in a group.
@@ -21,12 +22,12 @@ const (
 // look is a group with its instances in a decision. Its methods change them, and save records what has changed.
 type look struct {
 	*Service
-	fsm.ScalingGroup
+	scalingfsm.ScalingGroup
 	d       *fsm.Draft
 	now     time.Time
 	def     definition
 	pool    *types.WarmPoolConfiguration // nil without a warm pool
-	members []fsm.ScalingMember
+	members []scalingfsm.ScalingMember
 	changed map[fsm.InstanceID]bool
 	serves  map[fsm.InstanceID]bool                     // instances that come into service or leave it
 	topics  map[string][]string                         // see topicsOf
@@ -43,17 +44,17 @@ type look struct {
 
 // see reads a group. The decision is refused if the group or one of its instances changes meanwhile.
 func (s *Service) see(d *fsm.Draft, owner fsm.AccountID, name string) (*look, error) {
-	g, ok := fsm.ScalingGroups.Read(d, fsm.ScalingGroupKey(owner, name))
+	g, ok := scalingfsm.ScalingGroups.Read(d, scalingfsm.ScalingGroupKey(owner, name))
 	if !ok {
 		return nil, invalid("AutoScalingGroup name not found - %s", name)
 	}
 	l := &look{Service: s, ScalingGroup: g, d: d, now: s.cfg.Clock(), changed: map[fsm.InstanceID]bool{}, serves: map[fsm.InstanceID]bool{}}
 	l.asked = map[string]types.LifecycleHookSpecification{}
-	for _, m := range fsm.ScalingMembers.ReadBy(d, fsm.ByScalingGroup, string(g.ID)) {
+	for _, m := range scalingfsm.ScalingMembers.ReadBy(d, fsm.ByScalingGroup, string(g.ID)) {
 		l.members = append(l.members, m)
 	}
 	var err error
-	if l.pool, err = poolOf(fsm.ScalingParts.Read(d, poolKey(&g))); err != nil {
+	if l.pool, err = poolOf(scalingfsm.ScalingParts.Read(d, poolKey(&g))); err != nil {
 		return nil, err
 	}
 	if l.topics, err = topicsOf(d.View(), &g); err != nil {
@@ -67,12 +68,12 @@ func (s *Service) see(d *fsm.Draft, owner fsm.AccountID, name string) (*look, er
 func (l *look) save() {
 	for _, m := range l.members {
 		if l.changed[m.Instance] {
-			fsm.ScalingMembers.Save(l.d, m.Instance, m)
+			scalingfsm.ScalingMembers.Save(l.d, m.Instance, m)
 			l.ask(&m)
 		}
 	}
 	if l.edited {
-		fsm.ScalingGroups.Save(l.d, l.ScalingGroup.Key(), l.ScalingGroup)
+		scalingfsm.ScalingGroups.Save(l.d, l.ScalingGroup.Key(), l.ScalingGroup)
 	}
 	l.register()
 }
@@ -81,7 +82,7 @@ func (l *look) save() {
 func (l *look) stamp() string { return "At " + l.now.UTC().Format(time.RFC3339) + " " }
 
 // begin adds an activity to the history.
-func (l *look) begin(a fsm.ScalingActivity) (fsm.ScalingActivity, error) {
+func (l *look) begin(a scalingfsm.ScalingActivity) (scalingfsm.ScalingActivity, error) {
 	id, err := l.newID()
 	if err != nil {
 		return a, err
@@ -91,27 +92,27 @@ func (l *look) begin(a fsm.ScalingActivity) (fsm.ScalingActivity, error) {
 }
 
 // finish ends the activity that an instance's change of state belongs to.
-func (l *look) finish(m *fsm.ScalingMember, status, message string) {
-	a, ok := fsm.ScalingActivities.Read(l.d, fsm.ScalingActivityKey(l.Account, l.Name, m.Activity))
+func (l *look) finish(m *scalingfsm.ScalingMember, status, message string) {
+	a, ok := scalingfsm.ScalingActivities.Read(l.d, scalingfsm.ScalingActivityKey(l.Account, l.Name, m.Activity))
 	if ok && a.Ended == 0 {
 		a.Ended, a.Status, a.Message = l.now.UnixMilli(), status, message
-		fsm.ScalingActivities.Save(l.d, a.Key(), a)
+		scalingfsm.ScalingActivities.Save(l.d, a.Key(), a)
 		l.announce(&a)
 	}
 	m.Activity = 0
 }
 
 // progress changes the status of that activity.
-func (l *look) progress(m *fsm.ScalingMember, status string) {
-	a, ok := fsm.ScalingActivities.Read(l.d, fsm.ScalingActivityKey(l.Account, l.Name, m.Activity))
+func (l *look) progress(m *scalingfsm.ScalingMember, status string) {
+	a, ok := scalingfsm.ScalingActivities.Read(l.d, scalingfsm.ScalingActivityKey(l.Account, l.Name, m.Activity))
 	if ok && a.Ended == 0 {
 		a.Status = status
-		fsm.ScalingActivities.Save(l.d, a.Key(), a)
+		scalingfsm.ScalingActivities.Save(l.d, a.Key(), a)
 	}
 }
 
 // enter changes the state of an instance.
-func (l *look) enter(m *fsm.ScalingMember, state string) {
+func (l *look) enter(m *scalingfsm.ScalingMember, state string) {
 	if m.State == inService || state == inService {
 		l.serves[m.Instance] = state == inService
 	}
@@ -121,8 +122,8 @@ func (l *look) enter(m *fsm.ScalingMember, state string) {
 // drop removes an instance from the group.
 func (l *look) drop(id fsm.InstanceID) {
 	l.changed[id], l.serves[id] = true, false
-	l.members = slices.DeleteFunc(l.members, func(m fsm.ScalingMember) bool { return m.Instance == id })
-	fsm.ScalingMembers.Remove(l.d, id)
+	l.members = slices.DeleteFunc(l.members, func(m scalingfsm.ScalingMember) bool { return m.Instance == id })
+	scalingfsm.ScalingMembers.Remove(l.d, id)
 }
 
 // size is the group's capacity: the units of the instances that count for it.
@@ -135,7 +136,7 @@ func (l *look) size() (n int32) {
 	return n
 }
 
-func counts(m *fsm.ScalingMember) bool {
+func counts(m *scalingfsm.ScalingMember) bool {
 	return m.State == inService || strings.HasPrefix(m.State, pending)
 }
 
@@ -145,23 +146,23 @@ func (l *look) out(why string) string {
 }
 
 // end has an instance terminated.
-func (l *look) end(m *fsm.ScalingMember, cause string) (fsm.ScalingActivity, error) {
+func (l *look) end(m *scalingfsm.ScalingMember, cause string) (scalingfsm.ScalingActivity, error) {
 	if strings.HasPrefix(phase(m), pending) {
-		l.finish(m, fsm.ActivityCancelled,
+		l.finish(m, scalingfsm.ActivityCancelled,
 			"The instance was taken out of service before it reached the InService state.")
 	}
-	state, status := terminating, fsm.ActivityInProgress
+	state, status := terminating, scalingfsm.ActivityInProgress
 	m.Hooks, m.Origin = nil, ""
 	if i, ok := fsm.Instances.Get(l.d.View(), m.Instance); ok && i.State != fsm.InstanceTerminated && i.State != fsm.InstanceShuttingDown && !l.Ending {
 		waits, err := l.hold(m, onTerminate)
 		if err != nil {
-			return fsm.ScalingActivity{}, err
+			return scalingfsm.ScalingActivity{}, err
 		}
 		if waits {
 			state, status = terminatingWait, midway
 		}
 	}
-	a, err := l.begin(fsm.ScalingActivity{Status: status, Instance: m.Instance, Description: "Terminating EC2 instance: " + string(m.Instance), Cause: cause, Details: details(m)})
+	a, err := l.begin(scalingfsm.ScalingActivity{Status: status, Instance: m.Instance, Description: "Terminating EC2 instance: " + string(m.Instance), Cause: cause, Details: details(m)})
 	if err != nil {
 		return a, err
 	}
@@ -193,11 +194,11 @@ func (l *look) reason() string {
 
 // suspended tells whether a process of the group is suspended.
 func (l *look) suspended(process string) bool {
-	return slices.ContainsFunc(l.Suspended, func(p fsm.SuspendedProcess) bool { return p.Name == process })
+	return slices.ContainsFunc(l.Suspended, func(p scalingfsm.SuspendedProcess) bool { return p.Name == process })
 }
 
 // member returns an instance of the group.
-func (l *look) member(id string) (*fsm.ScalingMember, error) {
+func (l *look) member(id string) (*scalingfsm.ScalingMember, error) {
 	for i := range l.members {
 		if string(l.members[i].Instance) == id {
 			return &l.members[i], nil
@@ -206,4 +207,6 @@ func (l *look) member(id string) (*fsm.ScalingMember, error) {
 	return nil, invalid("The instance %s is not part of Auto Scaling group %s.", id, l.Name)
 }
 
-func details(m *fsm.ScalingMember) string { return fmt.Sprintf(`{"Availability Zone":%q}`, m.Zone) }
+func details(m *scalingfsm.ScalingMember) string {
+	return fmt.Sprintf(`{"Availability Zone":%q}`, m.Zone)
+}

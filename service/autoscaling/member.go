@@ -11,6 +11,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 const (
@@ -23,8 +24,8 @@ const (
 )
 
 // ofInstance reads the group of an instance, for requests that do not name it.
-func (s *Service) ofInstance(d *fsm.Draft, c *principal.Caller, id string) (*look, *fsm.ScalingMember, error) {
-	m, ok := fsm.ScalingMembers.Get(d.View(), fsm.InstanceID(id))
+func (s *Service) ofInstance(d *fsm.Draft, c *principal.Caller, id string) (*look, *scalingfsm.ScalingMember, error) {
+	m, ok := scalingfsm.ScalingMembers.Get(d.View(), fsm.InstanceID(id))
 	if !ok || m.Account != account(c) {
 		return nil, nil, invalid("Instance Id not found - No managed instance found for instance ID: %s", id)
 	}
@@ -96,20 +97,20 @@ func (s *Service) SetInstanceHealth(ctx context.Context, c *principal.Caller, in
 }
 
 // grace tells whether an instance is so new that its health does not count yet.
-func (l *look) grace(m *fsm.ScalingMember) bool {
+func (l *look) grace(m *scalingfsm.ScalingMember) bool {
 	return m.State != inService || l.now.UnixMilli() < m.Since+int64(aws.ToInt32(l.def.HealthCheckGracePeriod))*1000
 }
 
 // SetInstanceProtection protects instances from being terminated when their group shrinks, or ends that.
 func (s *Service) SetInstanceProtection(ctx context.Context, c *principal.Caller, in *sdk.SetInstanceProtectionInput) (*sdk.SetInstanceProtectionOutput, error) {
-	return &sdk.SetInstanceProtectionOutput{}, s.changeNamed(ctx, c, *in.AutoScalingGroupName, in.InstanceIds, func(l *look, m *fsm.ScalingMember) error {
+	return &sdk.SetInstanceProtectionOutput{}, s.changeNamed(ctx, c, *in.AutoScalingGroupName, in.InstanceIds, func(l *look, m *scalingfsm.ScalingMember) error {
 		m.Protected, l.changed[m.Instance] = *in.ProtectedFromScaleIn, true
 		return nil
 	})
 }
 
 // changeNamed changes instances that a request names.
-func (s *Service) changeNamed(ctx context.Context, c *principal.Caller, group string, ids []string, change func(*look, *fsm.ScalingMember) error) error {
+func (s *Service) changeNamed(ctx context.Context, c *principal.Caller, group string, ids []string, change func(*look, *scalingfsm.ScalingMember) error) error {
 	ids, err := named(ids)
 	if err != nil {
 		return err
@@ -190,15 +191,15 @@ func (l *look) attach(id fsm.InstanceID) error {
 	if i.State != fsm.InstanceRunning {
 		return invalid("Instance %s is not in correct state for attaching: it is %s and must be running.", id, i.State)
 	}
-	if m, taken := fsm.ScalingMembers.Read(l.d, id); taken {
+	if m, taken := scalingfsm.ScalingMembers.Read(l.d, id); taken {
 		return invalid("The instance %s is already part of Auto Scaling group %s.", id, m.GroupName)
 	}
-	m := fsm.ScalingMember{
+	m := scalingfsm.ScalingMember{
 		Instance: id, Group: l.ScalingGroup.ID, Account: l.Account, GroupName: l.Name, Zone: i.Zone, Type: i.Type, Launched: i.Created, Protected: aws.ToBool(l.def.NewInstancesProtectedFromScaleIn),
 	}
 	m.Weight = l.weigh(&m)
-	a, err := l.begin(fsm.ScalingActivity{
-		Status: fsm.ActivityInProgress, Instance: id, Description: "Attaching an existing EC2 instance: " + string(id), Details: details(&m),
+	a, err := l.begin(scalingfsm.ScalingActivity{
+		Status: scalingfsm.ActivityInProgress, Instance: id, Description: "Attaching an existing EC2 instance: " + string(id), Details: details(&m),
 		Cause: fmt.Sprintf("%san instance was attached in response to a user request, increasing the capacity from %d to %d.", l.stamp(), l.Desired, l.Desired+units(&m)),
 	})
 	if err != nil {
@@ -213,9 +214,9 @@ func (l *look) attach(id fsm.InstanceID) error {
 
 // DetachInstances removes instances from a group. They run on.
 func (s *Service) DetachInstances(ctx context.Context, c *principal.Caller, in *sdk.DetachInstancesInput) (*sdk.DetachInstancesOutput, error) {
-	var gone []fsm.ScalingActivity
-	var g fsm.ScalingGroup
-	err := s.changeNamed(ctx, c, *in.AutoScalingGroupName, in.InstanceIds, func(l *look, m *fsm.ScalingMember) error {
+	var gone []scalingfsm.ScalingActivity
+	var g scalingfsm.ScalingGroup
+	err := s.changeNamed(ctx, c, *in.AutoScalingGroupName, in.InstanceIds, func(l *look, m *scalingfsm.ScalingMember) error {
 		if !l.edited { // the first instance, perhaps of another try
 			gone = nil
 		}
@@ -233,9 +234,9 @@ func (s *Service) DetachInstances(ctx context.Context, c *principal.Caller, in *
 			cause = fmt.Sprintf("%sinstance %s was detached in response to a user request, shrinking the capacity from %d to %d.", l.stamp(), m.Instance, l.Desired, l.lessBy(m))
 			l.Desired = l.lessBy(m)
 		}
-		l.finish(m, fsm.ActivityCancelled, "The instance was detached.")
-		a, err := l.begin(fsm.ScalingActivity{
-			Status: fsm.ActivitySuccessful, Ended: l.now.UnixMilli(), Instance: m.Instance, Description: "Detaching EC2 instance: " + string(m.Instance), Cause: cause, Details: details(m),
+		l.finish(m, scalingfsm.ActivityCancelled, "The instance was detached.")
+		a, err := l.begin(scalingfsm.ScalingActivity{
+			Status: scalingfsm.ActivitySuccessful, Ended: l.now.UnixMilli(), Instance: m.Instance, Description: "Detaching EC2 instance: " + string(m.Instance), Cause: cause, Details: details(m),
 		})
 		if err != nil {
 			return err

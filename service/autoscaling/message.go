@@ -13,16 +13,17 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/reconcile"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 func messageTime(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
-func (s *Service) testFields(g *fsm.ScalingGroup, id string) map[string]string {
+func (s *Service) testFields(g *scalingfsm.ScalingGroup, id string) map[string]string {
 	return map[string]string{"Event": testNotification, "AutoScalingGroupARN": g.ARN(s.cfg.Region), "RequestId": id}
 }
 
 // from completes a message with what all messages of a group have.
-func (s *Service) from(g *fsm.ScalingGroup, m fsm.ScalingMessage) fsm.ScalingMessage {
+func (s *Service) from(g *scalingfsm.ScalingGroup, m scalingfsm.ScalingMessage) scalingfsm.ScalingMessage {
 	m.Account, m.Source, m.Time = g.Account, g.ARN(s.cfg.Region), s.cfg.Clock().UnixMilli()
 	m.Fields["Service"], m.Fields["Time"] = "AWS Auto Scaling", messageTime(m.Time)
 	m.Fields["AccountId"], m.Fields["AutoScalingGroupName"] = string(g.Account), g.Name
@@ -30,13 +31,13 @@ func (s *Service) from(g *fsm.ScalingGroup, m fsm.ScalingMessage) fsm.ScalingMes
 }
 
 // post records a message in the decision that causes it, so that a change of the leader cannot lose it.
-func (s *Service) post(d *fsm.Draft, g *fsm.ScalingGroup, id string, m fsm.ScalingMessage) {
+func (s *Service) post(d *fsm.Draft, g *scalingfsm.ScalingGroup, id string, m scalingfsm.ScalingMessage) {
 	m = s.from(g, m)
-	fsm.ScalingMessages.Save(d, fsm.Key(string(g.Account), fmt.Sprintf("%016x", m.Time), id, m.Destination), m)
+	scalingfsm.ScalingMessages.Save(d, fsm.Key(string(g.Account), fmt.Sprintf("%016x", m.Time), id, m.Destination), m)
 }
 
 // send sends a message as its role.
-func (s *Service) send(ctx context.Context, m *fsm.ScalingMessage) error {
+func (s *Service) send(ctx context.Context, m *scalingfsm.ScalingMessage) error {
 	members := map[string]any{}
 	for name, value := range m.Fields {
 		members[name] = value
@@ -63,14 +64,14 @@ const keepMessages = 2 * time.Hour
 
 // Sender returns the loop that sends the groups' messages.
 func (s *Service) Sender() reconcile.Loop {
-	return s.cfg.Controller("auto-scaling-messages", s.sendAll, fsm.ScalingMessages)
+	return s.cfg.Controller("auto-scaling-messages", s.sendAll, scalingfsm.ScalingMessages)
 }
 
 func (s *Service) sendAll(ctx context.Context) error {
 	var keys []string
-	var all []fsm.ScalingMessage
+	var all []scalingfsm.ScalingMessage
 	failure := s.cfg.Control.View(func(v *fsm.View) error {
-		for key, m := range fsm.ScalingMessages.Scan(v, "") {
+		for key, m := range scalingfsm.ScalingMessages.Scan(v, "") {
 			keys, all = append(keys, key), append(all, m)
 		}
 		return nil
@@ -87,7 +88,7 @@ func (s *Service) sendAll(ctx context.Context) error {
 		} else if err != nil {
 			s.cfg.Log.Info("message of an Auto Scaling group dropped", "group", m.Source, "to", m.Destination, "err", err)
 		}
-		if err := s.steps.Change(ctx, func(d *fsm.Draft) error { fsm.ScalingMessages.Remove(d, keys[i]); return nil }); err != nil {
+		if err := s.steps.Change(ctx, func(d *fsm.Draft) error { scalingfsm.ScalingMessages.Remove(d, keys[i]); return nil }); err != nil {
 			return err
 		}
 	}

@@ -14,14 +14,15 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/sns/snsfsm"
 )
 
 func TestMessagesOfAGroupOutlastAnOutageAndTheGroup(t *testing.T) {
 	r := newRig(t)
 	ctx, web, role := t.Context(), aws.String("web"), "arn:aws:iam::"+string(ec2test.AliceID)+":role/hooks"
-	topic := fsm.Topic{ID: "topic-1", Account: ec2test.AliceID, Name: "ops"}
-	r.Must(&fsm.RaiseLevel{Level: fsm.Level}, fsm.Topics.Insertion(topic.Key(), topic))
-	arn := fsm.TopicARN(ec2test.Region, topic.Account, topic.Name)
+	topic := snsfsm.Topic{ID: "topic-1", Account: ec2test.AliceID, Name: "ops"}
+	r.Must(&fsm.RaiseLevel{Level: fsm.Level}, snsfsm.Topics.Insertion(topic.Key(), topic))
+	arn := snsfsm.TopicARN(ec2test.Region, topic.Account, topic.Name)
 	var sent []string
 	var token string
 	var failure error = invalid("The topic refuses it.")

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // metrics are the metrics that a group can publish.
@@ -21,17 +22,17 @@ var metrics = []string{
 }
 
 // measure publishes the metrics of a group.
-func (s *Service) measure(ctx context.Context, g *fsm.ScalingGroup) error {
+func (s *Service) measure(ctx context.Context, g *scalingfsm.ScalingGroup) error {
 	var names []string
 	l := look{ScalingGroup: *g}
 	err := s.cfg.Control.View(func(v *fsm.View) (err error) {
 		if names, err = publishedMetrics(v, g); err != nil || len(names) == 0 {
 			return err
 		}
-		for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
+		for _, m := range scalingfsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
 			l.members = append(l.members, m)
 		}
-		l.pool, err = poolOf(fsm.ScalingParts.Get(v, poolKey(g)))
+		l.pool, err = poolOf(scalingfsm.ScalingParts.Get(v, poolKey(g)))
 		return err
 	})
 	if err != nil || len(names) == 0 {

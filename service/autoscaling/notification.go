@@ -12,6 +12,8 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
+	"hive/service/sns/snsfsm"
 )
 
 const testNotification = "autoscaling:TEST_NOTIFICATION"
@@ -31,7 +33,7 @@ func (s *Service) PutNotificationConfiguration(
 	return &sdk.PutNotificationConfigurationOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.group(d, c, *in.AutoScalingGroupName)
 		if err == nil {
-			_, err = s.put(d, &g, fsm.ScalingNotice, *in.TopicARN, names)
+			_, err = s.put(d, &g, scalingfsm.ScalingNotice, *in.TopicARN, names)
 		}
 		if err != nil {
 			return err
@@ -46,7 +48,7 @@ func (s *Service) PutNotificationConfiguration(
 func (s *Service) DeleteNotificationConfiguration(
 	ctx context.Context, c *principal.Caller, in *sdk.DeleteNotificationConfigurationInput,
 ) (*sdk.DeleteNotificationConfigurationOutput, error) {
-	return &sdk.DeleteNotificationConfigurationOutput{}, s.remove(ctx, c, *in.AutoScalingGroupName, fsm.ScalingNotice, *in.TopicARN, "Notification configuration not found: %s")
+	return &sdk.DeleteNotificationConfigurationOutput{}, s.remove(ctx, c, *in.AutoScalingGroupName, scalingfsm.ScalingNotice, *in.TopicARN, "Notification configuration not found: %s")
 }
 
 // DescribeNotificationConfigurations returns a row for each type of each recorded configuration.
@@ -58,11 +60,11 @@ func (s *Service) DescribeNotificationConfigurations(
 			return fsm.Key(*x.AutoScalingGroupName, *x.TopicARN, *x.NotificationType)
 		},
 		Rows: func(v *fsm.View) (rows []types.NotificationConfiguration, err error) {
-			for _, g := range fsm.ScalingGroups.Scan(v, fsm.ScalingGroupKey(account(c), "")) {
+			for _, g := range scalingfsm.ScalingGroups.Scan(v, scalingfsm.ScalingGroupKey(account(c), "")) {
 				if !among(in.AutoScalingGroupNames, g.Name) {
 					continue
 				}
-				for _, p := range partsOf(v, &g, fsm.ScalingNotice) {
+				for _, p := range partsOf(v, &g, scalingfsm.ScalingNotice) {
 					names, err := read[[]string](&p)
 					if err != nil {
 						return nil, err
@@ -79,9 +81,9 @@ func (s *Service) DescribeNotificationConfigurations(
 }
 
 // topicsOf returns the notification types that each topic of a group gets.
-func topicsOf(v *fsm.View, g *fsm.ScalingGroup) (topics map[string][]string, err error) {
+func topicsOf(v *fsm.View, g *scalingfsm.ScalingGroup) (topics map[string][]string, err error) {
 	topics = map[string][]string{}
-	for _, p := range partsOf(v, g, fsm.ScalingNotice) {
+	for _, p := range partsOf(v, g, scalingfsm.ScalingNotice) {
 		if topics[p.Name], err = read[[]string](&p); err != nil {
 			return nil, err
 		}
@@ -90,21 +92,21 @@ func topicsOf(v *fsm.View, g *fsm.ScalingGroup) (topics map[string][]string, err
 }
 
 // publish records a message for a topic of the group's account, if that exists.
-func (s *Service) publish(d *fsm.Draft, g *fsm.ScalingGroup, id, topic, subject string, fields map[string]string) {
-	if _, exists := fsm.TopicByARN(d.View(), s.cfg.Region, g.Account, topic); exists {
-		s.post(d, g, id, fsm.ScalingMessage{Destination: topic, Role: defaultRoleARN(g.Account), Subject: subject, Fields: fields})
+func (s *Service) publish(d *fsm.Draft, g *scalingfsm.ScalingGroup, id, topic, subject string, fields map[string]string) {
+	if _, exists := snsfsm.TopicByARN(d.View(), s.cfg.Region, g.Account, topic); exists {
+		s.post(d, g, id, scalingfsm.ScalingMessage{Destination: topic, Role: defaultRoleARN(g.Account), Subject: subject, Fields: fields})
 	}
 }
 
 // announce notifies the group's topics of a launch or a termination that has ended.
-func (l *look) announce(a *fsm.ScalingActivity) {
+func (l *look) announce(a *scalingfsm.ScalingActivity) {
 	event, what := "autoscaling:EC2_INSTANCE_LAUNCH", "launch"
 	if strings.HasPrefix(a.Description, "Terminating") {
 		event, what = "autoscaling:EC2_INSTANCE_TERMINATE", "termination"
 	} else if !strings.HasPrefix(a.Description, "Launching") {
 		return
 	}
-	if a.Status != fsm.ActivitySuccessful {
+	if a.Status != scalingfsm.ActivitySuccessful {
 		event, what = event+"_ERROR", "failed "+what
 	}
 	for topic, wanted := range l.topics {

@@ -10,10 +10,11 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // limits are how many parts of a kind a group can have. Source: "Quotas for Auto Scaling resources and groups".
-var limits = map[string]int{fsm.ScalingHook: 50, fsm.ScalingPolicy: 50, fsm.ScalingSchedule: 125, fsm.ScalingNotice: 10, fsm.ScalingWarmPool: 1}
+var limits = map[string]int{scalingfsm.ScalingHook: 50, scalingfsm.ScalingPolicy: 50, scalingfsm.ScalingSchedule: 125, scalingfsm.ScalingNotice: 10, scalingfsm.ScalingWarmPool: 1}
 
 // encode returns what a part was asked for as its record has it.
 func encode(in any) ([]byte, error) {
@@ -25,7 +26,7 @@ func encode(in any) ([]byte, error) {
 }
 
 // read reads a part's definition. The SDK's types for requests and for answers have the same members.
-func read[T any](p *fsm.ScalingPart) (out T, err error) {
+func read[T any](p *scalingfsm.ScalingPart) (out T, err error) {
 	if err := json.Unmarshal(p.Definition, &out); err != nil {
 		return out, fmt.Errorf("%s %s of the Auto Scaling group %s: %w", p.Kind, p.Name, p.GroupName, err)
 	}
@@ -33,16 +34,16 @@ func read[T any](p *fsm.ScalingPart) (out T, err error) {
 }
 
 // partsOf returns the parts of a group of one kind, in order of name.
-func partsOf(v *fsm.View, g *fsm.ScalingGroup, kind string) (out []fsm.ScalingPart) {
-	for _, p := range fsm.ScalingParts.Scan(v, fsm.ScalingPartKey(g.Account, g.Name, kind, "")) {
+func partsOf(v *fsm.View, g *scalingfsm.ScalingGroup, kind string) (out []scalingfsm.ScalingPart) {
+	for _, p := range scalingfsm.ScalingParts.Scan(v, scalingfsm.ScalingPartKey(g.Account, g.Name, kind, "")) {
 		out = append(out, p)
 	}
 	return out
 }
 
 // put records a part of a group, and replaces one of the same name.
-func (s *Service) put(d *fsm.Draft, g *fsm.ScalingGroup, kind, name string, in any) (fsm.ScalingPart, error) {
-	p, exists := fsm.ScalingParts.Read(d, fsm.ScalingPartKey(g.Account, g.Name, kind, name))
+func (s *Service) put(d *fsm.Draft, g *scalingfsm.ScalingGroup, kind, name string, in any) (scalingfsm.ScalingPart, error) {
+	p, exists := scalingfsm.ScalingParts.Read(d, scalingfsm.ScalingPartKey(g.Account, g.Name, kind, name))
 	if !exists {
 		if most := limits[kind]; len(partsOf(d.View(), g, kind)) >= most {
 			return p, bad("LimitExceeded", "The maximum number of resources of this type per Auto Scaling group has already been reached: %d.", most)
@@ -51,17 +52,17 @@ func (s *Service) put(d *fsm.Draft, g *fsm.ScalingGroup, kind, name string, in a
 		if err != nil {
 			return p, err
 		}
-		p = fsm.ScalingPart{Kind: kind, Group: g.ID, Account: g.Account, GroupName: g.Name, Name: name, ID: id}
+		p = scalingfsm.ScalingPart{Kind: kind, Group: g.ID, Account: g.Account, GroupName: g.Name, Name: name, ID: id}
 	}
 	var err error
 	p.Definition, err = encode(in)
-	fsm.ScalingParts.Save(d, p.Key(), p)
+	scalingfsm.ScalingParts.Save(d, p.Key(), p)
 	return p, err
 }
 
 // group reads a group for a decision about one of its parts.
-func (s *Service) group(d *fsm.Draft, c *principal.Caller, name string) (fsm.ScalingGroup, error) {
-	g, ok := fsm.ScalingGroups.Read(d, fsm.ScalingGroupKey(account(c), name))
+func (s *Service) group(d *fsm.Draft, c *principal.Caller, name string) (scalingfsm.ScalingGroup, error) {
+	g, ok := scalingfsm.ScalingGroups.Read(d, scalingfsm.ScalingGroupKey(account(c), name))
 	if !ok || g.Ending {
 		return g, invalid("AutoScalingGroup name not found - %s", name)
 	}
@@ -75,26 +76,26 @@ func (s *Service) remove(ctx context.Context, c *principal.Caller, group, kind, 
 		if err != nil {
 			return err
 		}
-		key := fsm.ScalingPartKey(g.Account, g.Name, kind, name)
-		if _, ok := fsm.ScalingParts.Read(d, key); !ok {
+		key := scalingfsm.ScalingPartKey(g.Account, g.Name, kind, name)
+		if _, ok := scalingfsm.ScalingParts.Read(d, key); !ok {
 			return invalid(missing, name)
 		}
-		fsm.ScalingParts.Remove(d, key)
+		scalingfsm.ScalingParts.Remove(d, key)
 		return nil
 	})
 }
 
 // parts lists the parts of a kind: those of a group or of all groups, with one of the names if there are any.
-func (s *Service) parts(ctx context.Context, c *principal.Caller, in any, kind string, group *string, names []string) ([]fsm.ScalingPart, *string, error) {
-	return operation.List(ctx, s.steps, in, operation.Listing[fsm.ScalingPart]{
-		Limits: pages, Key: func(p fsm.ScalingPart) string { return fsm.Key(p.GroupName, p.Name) },
-		Rows: func(v *fsm.View) (rows []fsm.ScalingPart, err error) {
+func (s *Service) parts(ctx context.Context, c *principal.Caller, in any, kind string, group *string, names []string) ([]scalingfsm.ScalingPart, *string, error) {
+	return operation.List(ctx, s.steps, in, operation.Listing[scalingfsm.ScalingPart]{
+		Limits: pages, Key: func(p scalingfsm.ScalingPart) string { return fsm.Key(p.GroupName, p.Name) },
+		Rows: func(v *fsm.View) (rows []scalingfsm.ScalingPart, err error) {
 			if group != nil {
 				if _, err := s.groupOf(v, account(c), *group); err != nil {
 					return nil, err
 				}
 			}
-			for _, g := range fsm.ScalingGroups.Scan(v, fsm.ScalingGroupKey(account(c), "")) {
+			for _, g := range scalingfsm.ScalingGroups.Scan(v, scalingfsm.ScalingGroupKey(account(c), "")) {
 				if group != nil && g.Name != *group {
 					continue
 				}
@@ -110,7 +111,7 @@ func (s *Service) parts(ctx context.Context, c *principal.Caller, in any, kind s
 }
 
 // describe returns parts as answers have them.
-func describe[T any](parts []fsm.ScalingPart, complete func(*fsm.ScalingPart, *T)) ([]T, error) {
+func describe[T any](parts []scalingfsm.ScalingPart, complete func(*scalingfsm.ScalingPart, *T)) ([]T, error) {
 	out := make([]T, 0, len(parts))
 	for _, p := range parts {
 		x, err := read[T](&p)

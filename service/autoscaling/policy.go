@@ -14,6 +14,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // Types of policies.
@@ -108,7 +109,7 @@ func (s *Service) PutScalingPolicy(ctx context.Context, c *principal.Caller, in 
 		if *in.PolicyType == predictive && !fsm.LevelReached(d.View(), 3) { // an older leader would not follow it
 			return invalid("The request must wait until all nodes are upgraded.")
 		}
-		p, err := s.put(d, &g, fsm.ScalingPolicy, *in.PolicyName, in)
+		p, err := s.put(d, &g, scalingfsm.ScalingPolicy, *in.PolicyName, in)
 		out.PolicyARN, out.Alarms = aws.String(p.ARN(s.cfg.Region)), alarmsOf(d.View(), &p, s.cfg.Region)
 		return err
 	})
@@ -119,17 +120,17 @@ func (s *Service) DeletePolicy(ctx context.Context, c *principal.Caller, in *sdk
 	return &sdk.DeletePolicyOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		p, err := s.policy(d.View(), c, in.AutoScalingGroupName, *in.PolicyName)
 		if err == nil {
-			fsm.ScalingParts.Remove(d, p.Key())
+			scalingfsm.ScalingParts.Remove(d, p.Key())
 		}
 		return err
 	})
 }
 
 // policy returns the policy that a request names by its ARN, or by its name and that of its group.
-func (s *Service) policy(v *fsm.View, c *principal.Caller, group *string, name string) (fsm.ScalingPart, error) {
-	p, ok := fsm.ScalingPolicyOf(v, account(c), name)
+func (s *Service) policy(v *fsm.View, c *principal.Caller, group *string, name string) (scalingfsm.ScalingPart, error) {
+	p, ok := scalingfsm.ScalingPolicyOf(v, account(c), name)
 	if !ok && group != nil {
-		p, ok = fsm.ScalingParts.Get(v, fsm.ScalingPartKey(account(c), *group, fsm.ScalingPolicy, name))
+		p, ok = scalingfsm.ScalingParts.Get(v, scalingfsm.ScalingPartKey(account(c), *group, scalingfsm.ScalingPolicy, name))
 	}
 	if !ok || group != nil && p.GroupName != *group {
 		return p, invalid("Policy not found: %s", name)
@@ -139,13 +140,13 @@ func (s *Service) policy(v *fsm.View, c *principal.Caller, group *string, name s
 
 // DescribePolicies describes policies, in order of group and name.
 func (s *Service) DescribePolicies(ctx context.Context, c *principal.Caller, in *sdk.DescribePoliciesInput) (*sdk.DescribePoliciesOutput, error) {
-	all, next, err := s.parts(ctx, c, in, fsm.ScalingPolicy, in.AutoScalingGroupName, in.PolicyNames)
+	all, next, err := s.parts(ctx, c, in, scalingfsm.ScalingPolicy, in.AutoScalingGroupName, in.PolicyNames)
 	if err != nil {
 		return nil, err
 	}
 	out := &sdk.DescribePoliciesOutput{NextToken: next}
 	return out, s.steps.Group.View(func(v *fsm.View) (err error) {
-		out.ScalingPolicies, err = describe(all, func(p *fsm.ScalingPart, x *types.ScalingPolicy) {
+		out.ScalingPolicies, err = describe(all, func(p *scalingfsm.ScalingPart, x *types.ScalingPolicy) {
 			x.PolicyARN, x.Enabled, x.Alarms = aws.String(p.ARN(s.cfg.Region)), cmp.Or(x.Enabled, aws.Bool(true)), alarmsOf(v, p, s.cfg.Region)
 		})
 		if len(in.PolicyTypes) > 0 {
@@ -156,7 +157,7 @@ func (s *Service) DescribePolicies(ctx context.Context, c *principal.Caller, in 
 }
 
 // alarmsOf returns the alarms that have a policy carried out.
-func alarmsOf(v *fsm.View, p *fsm.ScalingPart, region string) []types.Alarm {
+func alarmsOf(v *fsm.View, p *scalingfsm.ScalingPart, region string) []types.Alarm {
 	return operation.Each(callers(v, p, region), func(a alarm) types.Alarm {
 		return types.Alarm{AlarmName: &a.Name, AlarmARN: aws.String(a.ARN(region))}
 	})

@@ -15,6 +15,7 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // TestAdjustments has the examples of "Scaling adjustment types" in the manual.
@@ -58,7 +59,7 @@ func (r *rig) setAlarm(name, state, policy string) {
 	}
 	r.View(func(v *fsm.View) {
 		d := fsm.NewDraft(v)
-		fsm.Alarms.Save(d, fsm.AlarmKey(ec2test.AliceID, name), fsm.Alarm{ID: fsm.AlarmID("alarm-" + name), Account: ec2test.AliceID, Name: name, Definition: def, State: state})
+		alarmfsm.Alarms.Save(d, alarmfsm.AlarmKey(ec2test.AliceID, name), alarmfsm.Alarm{ID: alarmfsm.AlarmID("alarm-" + name), Account: ec2test.AliceID, Name: name, Definition: def, State: state})
 		r.Must(d.Command())
 	})
 }

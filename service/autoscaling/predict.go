@@ -16,6 +16,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 const (
@@ -126,7 +127,7 @@ func (s *Service) history(
 
 // pastLoad returns a group's load: the scaling metric, which is an average over the group, times its capacity.
 func (s *Service) pastLoad(
-	ctx context.Context, p *fsm.ScalingPart, m *types.PredictiveScalingMetricSpecification, from time.Time,
+	ctx context.Context, p *scalingfsm.ScalingPart, m *types.PredictiveScalingMetricSpecification, from time.Time,
 ) (hourly, error) {
 	fetch := func(queries []cwtypes.MetricDataQuery, err error) (hourly, error) {
 		if err != nil {
@@ -170,7 +171,7 @@ func capacityFor(load float64, m *types.PredictiveScalingMetricSpecification) in
 }
 
 // predict raises a group's capacity to the forecast of a policy, and returns that forecast.
-func (s *Service) predict(ctx context.Context, p *fsm.ScalingPart, c *types.PredictiveScalingConfiguration) (int32, error) {
+func (s *Service) predict(ctx context.Context, p *scalingfsm.ScalingPart, c *types.PredictiveScalingConfiguration) (int32, error) {
 	if c.Mode != types.PredictiveScalingModeForecastAndScale {
 		return 0, nil
 	}
@@ -183,7 +184,7 @@ func (s *Service) predict(ctx context.Context, p *fsm.ScalingPart, c *types.Pred
 		return 0, err
 	}
 	return floor, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		still, _ := fsm.ScalingParts.Read(d, p.Key())
+		still, _ := scalingfsm.ScalingParts.Read(d, p.Key())
 		l, err := s.see(d, p.Account, p.GroupName)
 		if err != nil || still.Rev != p.Rev || l.Ending || l.suspended(alarmed) {
 			return err
@@ -199,8 +200,8 @@ func (s *Service) predict(ctx context.Context, p *fsm.ScalingPart, c *types.Pred
 }
 
 // publishedMetrics returns the metrics that were enabled for a group, and the one that its forecasts need.
-func publishedMetrics(v *fsm.View, g *fsm.ScalingGroup) ([]string, error) {
-	for _, p := range partsOf(v, g, fsm.ScalingPolicy) {
+func publishedMetrics(v *fsm.View, g *scalingfsm.ScalingGroup) ([]string, error) {
+	for _, p := range partsOf(v, g, scalingfsm.ScalingPolicy) {
 		if x, err := read[sdk.PutScalingPolicyInput](&p); err != nil || *x.PolicyType == predictive {
 			return append(slices.Clip(g.Metrics), capacityMetric), err
 		}
@@ -212,7 +213,7 @@ func publishedMetrics(v *fsm.View, g *fsm.ScalingGroup) ([]string, error) {
 func (s *Service) GetPredictiveScalingForecast(
 	ctx context.Context, c *principal.Caller, in *sdk.GetPredictiveScalingForecastInput,
 ) (*sdk.GetPredictiveScalingForecastOutput, error) {
-	var p fsm.ScalingPart
+	var p scalingfsm.ScalingPart
 	var x sdk.PutScalingPolicyInput
 	err := s.steps.Read(ctx, func(v *fsm.View) (err error) {
 		if p, err = s.policy(v, c, in.AutoScalingGroupName, *in.PolicyName); err == nil {

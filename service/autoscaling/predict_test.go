@@ -15,6 +15,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // oneBusyHour has the metrics of a group whose two instances were at 90% for an hour.
@@ -48,8 +49,10 @@ func TestAPredictivePolicyScalesOutBeforeYesterdaysPeak(t *testing.T) {
 		r.ok(r.client.PutScalingPolicy(ctx, &sdk.PutScalingPolicyInput{
 			AutoScalingGroupName: new("web"), PolicyName: new("p"), PolicyType: new(predictive), PredictiveScalingConfiguration: c,
 		}))
-		var g fsm.ScalingGroup
-		r.View(func(v *fsm.View) { g, _ = fsm.ScalingGroups.Get(v, fsm.ScalingGroupKey(ec2test.AliceID, "web")) })
+		var g scalingfsm.ScalingGroup
+		r.View(func(v *fsm.View) {
+			g, _ = scalingfsm.ScalingGroups.Get(v, scalingfsm.ScalingGroupKey(ec2test.AliceID, "web"))
+		})
 		r.scaling.applyPolicies(ctx, g)
 		if g := r.group("web"); *g.DesiredCapacity != desired || *g.MaxSize != most {
 			t.Errorf("%d of at most %d, want %d of %d", *g.DesiredCapacity, *g.MaxSize, desired, most)

@@ -12,6 +12,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // Processes of a group that its controller looks at.
@@ -44,14 +45,14 @@ func chosen(given, all []string, what string) ([]string, error) {
 	return given, nil
 }
 
-func (s *Service) changeGroup(ctx context.Context, c *principal.Caller, name string, change func(g *fsm.ScalingGroup)) error {
+func (s *Service) changeGroup(ctx context.Context, c *principal.Caller, name string, change func(g *scalingfsm.ScalingGroup)) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		g, err := s.groupOf(d.View(), account(c), name)
 		if err != nil {
 			return err
 		}
 		change(&g)
-		fsm.ScalingGroups.Save(d, g.Key(), g)
+		scalingfsm.ScalingGroups.Save(d, g.Key(), g)
 		return nil
 	})
 }
@@ -63,10 +64,10 @@ func (s *Service) SuspendProcesses(ctx context.Context, c *principal.Caller, in 
 		return nil, err
 	}
 	reason := "User suspended at " + s.cfg.Clock().UTC().Format(time.RFC3339)
-	return &sdk.SuspendProcessesOutput{}, s.changeGroup(ctx, c, *in.AutoScalingGroupName, func(g *fsm.ScalingGroup) {
+	return &sdk.SuspendProcessesOutput{}, s.changeGroup(ctx, c, *in.AutoScalingGroupName, func(g *scalingfsm.ScalingGroup) {
 		for _, name := range names {
-			if !slices.ContainsFunc(g.Suspended, func(p fsm.SuspendedProcess) bool { return p.Name == name }) {
-				g.Suspended = append(g.Suspended, fsm.SuspendedProcess{Name: name, Reason: reason})
+			if !slices.ContainsFunc(g.Suspended, func(p scalingfsm.SuspendedProcess) bool { return p.Name == name }) {
+				g.Suspended = append(g.Suspended, scalingfsm.SuspendedProcess{Name: name, Reason: reason})
 			}
 		}
 	})
@@ -78,8 +79,8 @@ func (s *Service) ResumeProcesses(ctx context.Context, c *principal.Caller, in *
 	if err != nil {
 		return nil, err
 	}
-	return &sdk.ResumeProcessesOutput{}, s.changeGroup(ctx, c, *in.AutoScalingGroupName, func(g *fsm.ScalingGroup) {
-		g.Suspended = slices.DeleteFunc(g.Suspended, func(p fsm.SuspendedProcess) bool { return slices.Contains(names, p.Name) })
+	return &sdk.ResumeProcessesOutput{}, s.changeGroup(ctx, c, *in.AutoScalingGroupName, func(g *scalingfsm.ScalingGroup) {
+		g.Suspended = slices.DeleteFunc(g.Suspended, func(p scalingfsm.SuspendedProcess) bool { return slices.Contains(names, p.Name) })
 	})
 }
 
@@ -92,7 +93,7 @@ func (s *Service) EnableMetricsCollection(ctx context.Context, c *principal.Call
 	if *in.Granularity != minuteLong {
 		return nil, invalid("Valid metric granularities are: [%s].", minuteLong)
 	}
-	return &sdk.EnableMetricsCollectionOutput{}, s.changeGroup(ctx, c, *in.AutoScalingGroupName, func(g *fsm.ScalingGroup) {
+	return &sdk.EnableMetricsCollectionOutput{}, s.changeGroup(ctx, c, *in.AutoScalingGroupName, func(g *scalingfsm.ScalingGroup) {
 		g.Metrics = slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(g.Metrics), names...))))
 	})
 }
@@ -103,12 +104,12 @@ func (s *Service) DisableMetricsCollection(ctx context.Context, c *principal.Cal
 	if err != nil {
 		return nil, err
 	}
-	return &sdk.DisableMetricsCollectionOutput{}, s.changeGroup(ctx, c, *in.AutoScalingGroupName, func(g *fsm.ScalingGroup) {
+	return &sdk.DisableMetricsCollectionOutput{}, s.changeGroup(ctx, c, *in.AutoScalingGroupName, func(g *scalingfsm.ScalingGroup) {
 		g.Metrics = slices.DeleteFunc(g.Metrics, func(name string) bool { return slices.Contains(names, name) })
 	})
 }
 
-func metricsOut(g *fsm.ScalingGroup) []types.EnabledMetric {
+func metricsOut(g *scalingfsm.ScalingGroup) []types.EnabledMetric {
 	out := []types.EnabledMetric{}
 	for _, name := range g.Metrics {
 		out = append(out, types.EnabledMetric{Metric: &name, Granularity: aws.String(minuteLong)})

@@ -17,6 +17,8 @@ import (
 	"hive/awsd/operation"
 	"hive/ec2/launchtemplate"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 const (
@@ -49,7 +51,7 @@ type progress struct {
 
 // refresh is an instance refresh.
 type refresh struct {
-	fsm.ScalingPart
+	scalingfsm.ScalingPart
 	progress
 	asked sdk.StartInstanceRefreshInput
 }
@@ -76,8 +78,8 @@ func (x *refresh) percentage() int32 {
 }
 
 // refreshesOf returns the refreshes of a group, the newest first.
-func refreshesOf(v *fsm.View, g *fsm.ScalingGroup) (out []refresh, err error) {
-	for _, p := range partsOf(v, g, fsm.ScalingRefresh) {
+func refreshesOf(v *fsm.View, g *scalingfsm.ScalingGroup) (out []refresh, err error) {
+	for _, p := range partsOf(v, g, scalingfsm.ScalingRefresh) {
 		x := refresh{ScalingPart: p}
 		if x.asked, err = read[sdk.StartInstanceRefreshInput](&p); err != nil {
 			return nil, err
@@ -96,7 +98,7 @@ func (l *look) record(x *refresh) error {
 	raw, err := json.Marshal(x.progress)
 	if err == nil && !bytes.Equal(raw, x.Progress) {
 		x.Progress = raw
-		fsm.ScalingParts.Save(l.d, x.Key(), x.ScalingPart)
+		scalingfsm.ScalingParts.Save(l.d, x.Key(), x.ScalingPart)
 	}
 	return err
 }
@@ -120,7 +122,7 @@ func (s *Service) StartInstanceRefresh(ctx context.Context, c *principal.Caller,
 		return nil, err
 	}
 	if want := in.DesiredConfiguration; want != nil {
-		var g fsm.ScalingGroup
+		var g scalingfsm.ScalingGroup
 		err := s.steps.Read(ctx, func(v *fsm.View) (err error) {
 			if g, err = s.groupOf(v, account(c), *in.AutoScalingGroupName); err == nil {
 				g.Definition, err = s.define(v, g.Account, g.Definition, want)
@@ -187,13 +189,13 @@ func (l *look) newRefresh(in *sdk.StartInstanceRefreshInput) (*refresh, error) {
 		return nil, err
 	}
 	if len(all) >= maxRefreshes {
-		fsm.ScalingParts.Remove(l.d, all[len(all)-1].Key())
+		scalingfsm.ScalingParts.Remove(l.d, all[len(all)-1].Key())
 	}
 	id, err := l.newID()
 	if err != nil {
 		return nil, err
 	}
-	x := &refresh{ScalingPart: fsm.ScalingPart{Kind: fsm.ScalingRefresh, Group: l.ScalingGroup.ID, Account: l.Account, GroupName: l.Name, Name: id, ID: id}, asked: *in}
+	x := &refresh{ScalingPart: scalingfsm.ScalingPart{Kind: scalingfsm.ScalingRefresh, Group: l.ScalingGroup.ID, Account: l.Account, GroupName: l.Name, Name: id, ID: id}, asked: *in}
 	x.Status, x.Began = refreshing, l.now.UnixMilli()
 	if x.Definition, err = encode(in); err != nil {
 		return nil, err
@@ -203,13 +205,13 @@ func (l *look) newRefresh(in *sdk.StartInstanceRefreshInput) (*refresh, error) {
 		return nil, invalid("The parameter AutoRollback is not supported. Omit it, or configure the group with a numbered launch template version that specifies an AMI ID.")
 	}
 	for _, name := range x.alarms() {
-		if a, _ := fsm.Alarms.Get(l.d.View(), fsm.AlarmKey(l.Account, name)); a.State != "OK" {
+		if a, _ := alarmfsm.Alarms.Get(l.d.View(), alarmfsm.AlarmKey(l.Account, name)); a.State != "OK" {
 			return nil, invalid("The alarm %s must exist and be in the state OK when an instance refresh starts.", name)
 		}
 	}
 	if in.DesiredConfiguration != nil {
 		g := l.ScalingGroup
-		if g.Definition, err = l.define(l.d.View(), l.Account, l.Definition, in.DesiredConfiguration); err != nil {
+		if g.Definition, err = l.define(l.d.View(), l.Account, l.ScalingGroup.Definition, in.DesiredConfiguration); err != nil {
 			return nil, err
 		}
 		d, err := decode(&g)
@@ -230,7 +232,7 @@ func (l *look) newRefresh(in *sdk.StartInstanceRefreshInput) (*refresh, error) {
 	if skips && byAttributes(&l.def) {
 		return nil, invalid("The parameter SkipMatching is not supported. Omit it, or specify instance types instead of InstanceRequirements.")
 	}
-	l.choose(x, func(m *fsm.ScalingMember) bool { return !skips || !l.matches(m) })
+	l.choose(x, func(m *scalingfsm.ScalingMember) bool { return !skips || !l.matches(m) })
 	return x, nil
 }
 
@@ -261,7 +263,7 @@ func (l *look) checkUpdate(in *sdk.UpdateAutoScalingGroupInput) error {
 }
 
 // matches tells whether an instance was launched as the group launches instances now.
-func (l *look) matches(m *fsm.ScalingMember) bool {
+func (l *look) matches(m *scalingfsm.ScalingMember) bool {
 	if name := l.def.LaunchConfigurationName; name != nil {
 		x, ok := configurationOf(l.d.View(), m)
 		return ok && x.Name == *name

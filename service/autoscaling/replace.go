@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // Causes of replacements, besides those of health checks.
@@ -66,7 +67,7 @@ func (l *look) paceOf(p *types.RefreshPreferences) pace {
 }
 
 // ready tells whether an instance counts for the capacity that replacements must keep. A new one that fails as a target does not, even in its grace period.
-func (l *look) ready(m *fsm.ScalingMember) bool {
+func (l *look) ready(m *scalingfsm.ScalingMember) bool {
 	switch {
 	case m.State != inService:
 		return false
@@ -80,11 +81,11 @@ func (l *look) ready(m *fsm.ScalingMember) bool {
 
 // settled tells whether the group has its capacity, and no instance is on its way in or out.
 func (l *look) settled() bool {
-	return l.size() >= l.Desired && !slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool { return m.State != standby && !m.Warmed() && !l.ready(&m) })
+	return l.size() >= l.Desired && !slices.ContainsFunc(l.members, func(m scalingfsm.ScalingMember) bool { return m.State != standby && !m.Warmed() && !l.ready(&m) })
 }
 
 // spares tells whether enough capacity stays ready without an instance.
-func (l *look) spares(m *fsm.ScalingMember) bool {
+func (l *look) spares(m *scalingfsm.ScalingMember) bool {
 	if !l.ready(m) {
 		return true
 	}
@@ -114,7 +115,7 @@ func (l *look) maintain() {
 }
 
 // aged tells whether an instance has reached the maximum instance lifetime.
-func (l *look) aged(m *fsm.ScalingMember) bool {
+func (l *look) aged(m *scalingfsm.ScalingMember) bool {
 	age := time.Duration(aws.ToInt32(l.def.MaxInstanceLifetime)) * time.Second
 	return age != 0 && l.cfg.ExpiryClock().Sub(time.UnixMilli(m.Launched)) >= age
 }
@@ -145,8 +146,8 @@ func (l *look) replace() error {
 
 // dueMembers returns the instances that are due, the unhealthy ones first. The others are in an order that keeps the
 // zones balanced.
-func (l *look) dueMembers() []*fsm.ScalingMember {
-	var sick, others []*fsm.ScalingMember
+func (l *look) dueMembers() []*scalingfsm.ScalingMember {
+	var sick, others []*scalingfsm.ScalingMember
 	capacity := map[string]int32{}
 	for i := range l.members {
 		m := &l.members[i]
@@ -166,7 +167,7 @@ func (l *look) dueMembers() []*fsm.ScalingMember {
 		before[m.Instance] = capacity[m.Zone]
 		capacity[m.Zone] -= units(m)
 	}
-	slices.SortStableFunc(others, func(a, b *fsm.ScalingMember) int {
+	slices.SortStableFunc(others, func(a, b *scalingfsm.ScalingMember) int {
 		return cmp.Compare(before[b.Instance], before[a.Instance])
 	})
 	return append(sick, others...)

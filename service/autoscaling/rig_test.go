@@ -72,7 +72,7 @@ func newRig(t testing.TB) *rig {
 	r.scaling = New(Config{Env: env, Compute: r, Types: r.ec2, Metrics: r, Targets: r.elb})
 	r.Serve(r.ec2)
 	door := awsd.New(awsd.Config{Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{}, Services: []awsd.Service{
-		{API: autoscalingapi.API(), Handlers: autoscalingapi.Bind(r.scaling), Access: actions.New(ec2test.Region, r.Group.View).Access("autoscaling")},
+		{API: autoscalingapi.API(), Handlers: autoscalingapi.Bind(r.scaling), Access: actions.New(ec2test.Region, r.Group.View, permissions).Access("autoscaling")},
 	}})
 	srv := httptest.NewServer(cataloguetest.Watch(t, door))
 	t.Cleanup(srv.Close)

@@ -10,6 +10,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 func TestTheFirstGroupCreatesTheServiceLinkedRole(t *testing.T) {
@@ -40,10 +41,10 @@ func TestAGroupOfAnOlderReleaseActsAsTheAccountUntilItOptsIn(t *testing.T) {
 	// downgrade returns the role of the group's launches, and then stores the group as 0.2.0 did.
 	downgrade := func() (role string) {
 		r.ok(nil, r.scaling.steps.Change(t.Context(), func(d *fsm.Draft) error {
-			g, _ := fsm.ScalingGroups.Read(d, fsm.ScalingGroupKey(ec2test.AliceID, "web"))
+			g, _ := scalingfsm.ScalingGroups.Read(d, scalingfsm.ScalingGroupKey(ec2test.AliceID, "web"))
 			role = r.scaling.launcher(&work{group: g}).Role
 			g.AsRole = false
-			fsm.ScalingGroups.Save(d, g.Key(), g)
+			scalingfsm.ScalingGroups.Save(d, g.Key(), g)
 			return nil
 		}))
 		return role

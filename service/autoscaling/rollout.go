@@ -12,6 +12,8 @@ import (
 
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // checkpointDelay is how many seconds a refresh waits at a checkpoint, unless it was asked for otherwise.
@@ -26,7 +28,7 @@ func (l *look) launchAs(x *refresh) {
 }
 
 // choose sets the instances that a refresh or its rollback is to replace. Launches that have failed so far may work now.
-func (l *look) choose(x *refresh, replaces func(*fsm.ScalingMember) bool) {
+func (l *look) choose(x *refresh, replaces func(*scalingfsm.ScalingMember) bool) {
 	var old, pool []fsm.InstanceID
 	for _, m := range l.members {
 		switch {
@@ -187,7 +189,7 @@ func (l *look) succeed(x *refresh) error {
 	if err != nil {
 		return err
 	}
-	l.Definition, err = json.Marshal(members)
+	l.ScalingGroup.Definition, err = json.Marshal(members)
 	l.edited = true
 	return err
 }
@@ -195,7 +197,7 @@ func (l *look) succeed(x *refresh) error {
 // failure returns why a refresh has failed; "" if it has not. stuck says that only instances are left which it may not replace.
 func (l *look) failure(x *refresh, stuck bool) string {
 	for _, name := range x.alarms() {
-		if a, _ := fsm.Alarms.Get(l.d.View(), fsm.AlarmKey(l.Account, name)); a.State == "ALARM" && x.Status != rollingBack {
+		if a, _ := alarmfsm.Alarms.Get(l.d.View(), alarmfsm.AlarmKey(l.Account, name)); a.State == "ALARM" && x.Status != rollingBack {
 			return "The alarm " + name + " is in the state ALARM."
 		}
 	}
@@ -232,7 +234,7 @@ func (l *look) rollBack(x *refresh, reason string) {
 	x.Undone = &types.RollbackDetails{
 		RollbackReason: &reason, RollbackStartTime: operation.Time(x.Rolled), PercentageCompleteOnRollback: aws.Int32(x.percentage()), InstancesToUpdateOnRollback: aws.Int32(int32(len(x.Old))),
 	}
-	l.choose(x, func(m *fsm.ScalingMember) bool {
+	l.choose(x, func(m *scalingfsm.ScalingMember) bool {
 		return m.Launched >= x.Began && !slices.Contains(x.Old, m.Instance) && (byAttributes(&l.def) || !l.matches(m))
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // firstVersion pins a group's launch template, and gives it a grace period of a minute, which is the default warm-up.
@@ -82,7 +83,7 @@ func TestARefreshThatFailsIsRolledBack(t *testing.T) {
 		var cmd fsm.Command
 		r.View(func(v *fsm.View) {
 			d := fsm.NewDraft(v)
-			fsm.Alarms.Save(d, fsm.AlarmKey(ec2test.AliceID, "errors"), fsm.Alarm{ID: "alarm-1", Account: ec2test.AliceID, Name: "errors", Definition: []byte("{}"), State: state})
+			alarmfsm.Alarms.Save(d, alarmfsm.AlarmKey(ec2test.AliceID, "errors"), alarmfsm.Alarm{ID: "alarm-1", Account: ec2test.AliceID, Name: "errors", Definition: []byte("{}"), State: state})
 			cmd = d.Command()
 		})
 		r.Must(cmd)

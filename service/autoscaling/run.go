@@ -12,6 +12,7 @@ import (
 	"hive/internal/reconcile"
 	"hive/internal/supervise"
 	"hive/service"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 func (s *Service) Controller() reconcile.Loop {
 	var seen checks
 	return s.cfg.Controller("auto-scaling", func(ctx context.Context) error { return s.reconcileAll(ctx, &seen) },
-		fsm.ScalingGroups, fsm.ScalingMembers, fsm.ScalingActivities, fsm.ScalingParts,
+		scalingfsm.ScalingGroups, scalingfsm.ScalingMembers, scalingfsm.ScalingActivities, scalingfsm.ScalingParts,
 		fsm.Instances, fsm.TargetGroups, fsm.TargetHealths)
 }
 
@@ -40,9 +41,9 @@ type checks struct {
 
 // reconcileAll brings each group nearer to what it is to be.
 func (s *Service) reconcileAll(ctx context.Context, seen *checks) error {
-	var all []fsm.ScalingGroup
+	var all []scalingfsm.ScalingGroup
 	err := s.cfg.Control.View(func(v *fsm.View) error {
-		for _, g := range fsm.ScalingGroups.Scan(v, "") {
+		for _, g := range scalingfsm.ScalingGroups.Scan(v, "") {
 			if a, ok := fsm.AccountOf(v, g.Account); ok && !a.Suspended {
 				all = append(all, g)
 			}
@@ -63,7 +64,7 @@ func (s *Service) reconcileAll(ctx context.Context, seen *checks) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		current := fsm.ScalingGroups.Revision(s.cfg.Control, g.Key())
+		current := scalingfsm.ScalingGroups.Revision(s.cfg.Control, g.Key())
 		group := supervise.Record("Auto Scaling group", string(g.Account)+"/"+g.Name, g.Rev, current)
 		if judges && !g.Ending { // quarantined separately, so that failed instances are still replaced
 			policies := supervise.Record("scaling policies of group", group.ID, g.Rev, current)
@@ -75,7 +76,7 @@ func (s *Service) reconcileAll(ctx context.Context, seen *checks) error {
 }
 
 // applyPolicies publishes a group's metrics and evaluates its scaling policies.
-func (s *Service) applyPolicies(ctx context.Context, g fsm.ScalingGroup) {
+func (s *Service) applyPolicies(ctx context.Context, g scalingfsm.ScalingGroup) {
 	if err := s.measure(ctx, &g); err != nil {
 		s.complain(ctx, &g, "cannot store Auto Scaling group metrics", err)
 	}
@@ -85,7 +86,7 @@ func (s *Service) applyPolicies(ctx context.Context, g fsm.ScalingGroup) {
 }
 
 // reconcile checks the health of a group's instances and brings it closer to its desired capacity.
-func (s *Service) reconcile(ctx context.Context, g fsm.ScalingGroup, seen *checks) {
+func (s *Service) reconcile(ctx context.Context, g scalingfsm.ScalingGroup, seen *checks) {
 	if _, asked := seen.failed[g.Account]; !asked {
 		var err error
 		if seen.failed[g.Account], err = s.cfg.Compute.Impaired(ctx, g.Account); err != nil {
@@ -98,14 +99,14 @@ func (s *Service) reconcile(ctx context.Context, g fsm.ScalingGroup, seen *check
 }
 
 // complain logs an error that is not just a change by somebody else.
-func (s *Service) complain(ctx context.Context, g *fsm.ScalingGroup, what string, err error) {
+func (s *Service) complain(ctx context.Context, g *scalingfsm.ScalingGroup, what string, err error) {
 	if ctx.Err() == nil && !errors.Is(err, fsm.ErrConflict) && !errors.Is(err, fsm.ErrNewer) {
 		s.cfg.Log.WarnContext(ctx, what, "group", g.Name, "account", g.Account, "err", err)
 	}
 }
 
 // converge records what follows from the state of a group and its instances, and has it done. Both are looked at again after a change.
-func (s *Service) converge(ctx context.Context, g *fsm.ScalingGroup, impaired map[fsm.InstanceID]time.Duration) error {
+func (s *Service) converge(ctx context.Context, g *scalingfsm.ScalingGroup, impaired map[fsm.InstanceID]time.Duration) error {
 	var cmd fsm.Command
 	var todo work
 	err := s.cfg.Control.View(func(v *fsm.View) error {
@@ -143,7 +144,7 @@ func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
 		l.save()
 		return nil
 	}
-	for _, m := range append([]fsm.ScalingMember(nil), l.members...) {
+	for _, m := range append([]scalingfsm.ScalingMember(nil), l.members...) {
 		if err := l.followOne(m.Instance, impaired); err != nil {
 			return err
 		}
@@ -156,7 +157,7 @@ func (l *look) follow(impaired map[fsm.InstanceID]time.Duration) error {
 	}
 	launches := l.launches(intoService)
 	if l.Ending && len(l.members)+len(launches)+len(l.launches(intoPool)) == 0 {
-		fsm.ScalingGroups.Remove(l.d, l.ScalingGroup.Key())
+		scalingfsm.ScalingGroups.Remove(l.d, l.ScalingGroup.Key())
 		return nil
 	}
 	l.want, l.due, l.pace = l.Desired, map[fsm.InstanceID]string{}, l.paceOf(&types.RefreshPreferences{})
@@ -188,7 +189,7 @@ func (l *look) followOne(id fsm.InstanceID, impaired map[fsm.InstanceID]time.Dur
 	gone := !ok || i.State == fsm.InstanceTerminated
 	switch {
 	case m.Ends() && gone:
-		l.finish(m, fsm.ActivitySuccessful, "")
+		l.finish(m, scalingfsm.ActivitySuccessful, "")
 		l.drop(id)
 	case m.State == standby && gone:
 		l.drop(id)
@@ -200,7 +201,7 @@ func (l *look) followOne(id fsm.InstanceID, impaired map[fsm.InstanceID]time.Dur
 	case m.Warmed():
 		return l.followWarmed(m, i, gone)
 	case strings.HasPrefix(m.State, pending) && gone:
-		l.finish(m, fsm.ActivityFailed, "Instance became unhealthy while waiting for instance to be in InService state. Termination Reason: "+i.Reason.Code+": "+i.Reason.Message)
+		l.finish(m, scalingfsm.ActivityFailed, "Instance became unhealthy while waiting for instance to be in InService state. Termination Reason: "+i.Reason.Code+": "+i.Reason.Message)
 		l.failed()
 		l.drop(id)
 	case m.State == pending && i.State == fsm.InstanceRunning:
@@ -221,8 +222,8 @@ func (l *look) followOne(id fsm.InstanceID, impaired map[fsm.InstanceID]time.Dur
 }
 
 // complete ends an instance's way into service or into the warm pool.
-func (l *look) complete(m *fsm.ScalingMember, state string) {
-	l.finish(m, fsm.ActivitySuccessful, "")
+func (l *look) complete(m *scalingfsm.ScalingMember, state string) {
+	l.finish(m, scalingfsm.ActivitySuccessful, "")
 	m.Origin = ""
 	l.enter(m, state)
 	if l.Failed > 0 || l.Retry > 0 {
@@ -231,7 +232,7 @@ func (l *look) complete(m *fsm.ScalingMember, state string) {
 }
 
 // check replaces an instance that is not as it should be.
-func (l *look) check(m *fsm.ScalingMember, i fsm.Instance, all map[fsm.InstanceID]time.Duration) error {
+func (l *look) check(m *scalingfsm.ScalingMember, i fsm.Instance, all map[fsm.InstanceID]time.Duration) error {
 	if !l.suspended(checking) && m.Unhealthy == "" {
 		now := l.now.UnixMilli()
 		patience, impaired := all[m.Instance]
@@ -259,9 +260,9 @@ func (l *look) check(m *fsm.ScalingMember, i fsm.Instance, all map[fsm.InstanceI
 }
 
 // launches returns the launches into the warm pool, or into service, that have no instance yet, the oldest first.
-func (l *look) launches(warmed bool) (out []fsm.ScalingActivity) {
-	for _, a := range fsm.ScalingActivities.ReadBy(l.d, fsm.ByUnfinished, string(l.ScalingGroup.ID)) {
-		if a.Status == fsm.ActivityWaits && a.Warmed == warmed {
+func (l *look) launches(warmed bool) (out []scalingfsm.ScalingActivity) {
+	for _, a := range scalingfsm.ScalingActivities.ReadBy(l.d, fsm.ByUnfinished, string(l.ScalingGroup.ID)) {
+		if a.Status == scalingfsm.ActivityWaits && a.Warmed == warmed {
 			out = append(out, a)
 		}
 	}
@@ -273,12 +274,12 @@ func (l *look) forget() {
 	if !l.edited || l.History <= maxHistory {
 		return
 	}
-	for _, a := range fsm.ScalingActivities.Scan(l.d.View(), fsm.Key(string(l.Account), l.Name, "")) {
+	for _, a := range scalingfsm.ScalingActivities.Scan(l.d.View(), fsm.Key(string(l.Account), l.Name, "")) {
 		if a.Number > l.History-maxHistory {
 			return
 		}
 		if a.Ended != 0 {
-			fsm.ScalingActivities.Remove(l.d, a.Key())
+			scalingfsm.ScalingActivities.Remove(l.d, a.Key())
 		}
 	}
 }

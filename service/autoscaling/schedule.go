@@ -18,6 +18,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/cron"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 const (
@@ -52,7 +53,7 @@ func due(x *types.ScheduledUpdateGroupActionRequest, after time.Time) (time.Time
 }
 
 // putSchedule records a scheduled action.
-func (s *Service) putSchedule(d *fsm.Draft, g *fsm.ScalingGroup, x types.ScheduledUpdateGroupActionRequest) error {
+func (s *Service) putSchedule(d *fsm.Draft, g *scalingfsm.ScalingGroup, x types.ScheduledUpdateGroupActionRequest) error {
 	now := s.cfg.Clock()
 	switch {
 	case x.MinSize == nil && x.MaxSize == nil && x.DesiredCapacity == nil:
@@ -73,12 +74,12 @@ func (s *Service) putSchedule(d *fsm.Draft, g *fsm.ScalingGroup, x types.Schedul
 	if next.IsZero() {
 		return invalid("The scheduled action %s would never run.", *x.ScheduledActionName)
 	}
-	p, err := s.put(d, g, fsm.ScalingSchedule, *x.ScheduledActionName, x)
+	p, err := s.put(d, g, scalingfsm.ScalingSchedule, *x.ScheduledActionName, x)
 	if err != nil {
 		return err
 	}
 	p.Due = next.UnixMilli()
-	fsm.ScalingParts.Save(d, p.Key(), p)
+	scalingfsm.ScalingParts.Save(d, p.Key(), p)
 	return nil
 }
 
@@ -114,7 +115,7 @@ func (s *Service) BatchPutScheduledUpdateGroupAction(
 		return nil, invalid("One request can have at most %d scheduled actions.", maxSchedule)
 	}
 	out := &sdk.BatchPutScheduledUpdateGroupActionOutput{}
-	return out, s.each(ctx, c, *in.AutoScalingGroupName, len(in.ScheduledUpdateGroupActions), &out.FailedScheduledUpdateGroupActions, func(d *fsm.Draft, g *fsm.ScalingGroup, i int) (*string, error) {
+	return out, s.each(ctx, c, *in.AutoScalingGroupName, len(in.ScheduledUpdateGroupActions), &out.FailedScheduledUpdateGroupActions, func(d *fsm.Draft, g *scalingfsm.ScalingGroup, i int) (*string, error) {
 		x := in.ScheduledUpdateGroupActions[i]
 		return x.ScheduledActionName, s.putSchedule(d, g, x)
 	})
@@ -122,7 +123,7 @@ func (s *Service) BatchPutScheduledUpdateGroupAction(
 
 // each makes several changes of a group's scheduled actions, one decision for each.
 func (s *Service) each(
-	ctx context.Context, c *principal.Caller, group string, n int, failed *[]types.FailedScheduledUpdateGroupActionRequest, change func(*fsm.Draft, *fsm.ScalingGroup, int) (*string, error),
+	ctx context.Context, c *principal.Caller, group string, n int, failed *[]types.FailedScheduledUpdateGroupActionRequest, change func(*fsm.Draft, *scalingfsm.ScalingGroup, int) (*string, error),
 ) error {
 	*failed = []types.FailedScheduledUpdateGroupActionRequest{}
 	for i := range n {
@@ -150,7 +151,7 @@ func (s *Service) each(
 
 // DeleteScheduledAction deletes a scheduled action.
 func (s *Service) DeleteScheduledAction(ctx context.Context, c *principal.Caller, in *sdk.DeleteScheduledActionInput) (*sdk.DeleteScheduledActionOutput, error) {
-	return &sdk.DeleteScheduledActionOutput{}, s.remove(ctx, c, *in.AutoScalingGroupName, fsm.ScalingSchedule, *in.ScheduledActionName, noSchedule)
+	return &sdk.DeleteScheduledActionOutput{}, s.remove(ctx, c, *in.AutoScalingGroupName, scalingfsm.ScalingSchedule, *in.ScheduledActionName, noSchedule)
 }
 
 // BatchDeleteScheduledAction deletes several scheduled actions. Those that are not there are listed.
@@ -159,28 +160,28 @@ func (s *Service) BatchDeleteScheduledAction(ctx context.Context, c *principal.C
 		return nil, invalid("One request can have at most %d scheduled actions.", maxSchedule)
 	}
 	out := &sdk.BatchDeleteScheduledActionOutput{}
-	return out, s.each(ctx, c, *in.AutoScalingGroupName, len(in.ScheduledActionNames), &out.FailedScheduledActions, func(d *fsm.Draft, g *fsm.ScalingGroup, i int) (*string, error) {
+	return out, s.each(ctx, c, *in.AutoScalingGroupName, len(in.ScheduledActionNames), &out.FailedScheduledActions, func(d *fsm.Draft, g *scalingfsm.ScalingGroup, i int) (*string, error) {
 		name := in.ScheduledActionNames[i]
-		key := fsm.ScalingPartKey(g.Account, g.Name, fsm.ScalingSchedule, name)
-		if _, ok := fsm.ScalingParts.Read(d, key); !ok {
+		key := scalingfsm.ScalingPartKey(g.Account, g.Name, scalingfsm.ScalingSchedule, name)
+		if _, ok := scalingfsm.ScalingParts.Read(d, key); !ok {
 			return &name, invalid(noSchedule, name)
 		}
-		fsm.ScalingParts.Remove(d, key)
+		scalingfsm.ScalingParts.Remove(d, key)
 		return &name, nil
 	})
 }
 
 // DescribeScheduledActions describes scheduled actions that have not run for the last time.
 func (s *Service) DescribeScheduledActions(ctx context.Context, c *principal.Caller, in *sdk.DescribeScheduledActionsInput) (*sdk.DescribeScheduledActionsOutput, error) {
-	all, next, err := s.parts(ctx, c, in, fsm.ScalingSchedule, in.AutoScalingGroupName, in.ScheduledActionNames)
+	all, next, err := s.parts(ctx, c, in, scalingfsm.ScalingSchedule, in.AutoScalingGroupName, in.ScheduledActionNames)
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(p fsm.ScalingPart) bool {
+	all = slices.DeleteFunc(all, func(p scalingfsm.ScalingPart) bool {
 		at := time.UnixMilli(p.Due)
 		return len(in.ScheduledActionNames) == 0 && (in.StartTime != nil && at.Before(*in.StartTime) || in.EndTime != nil && at.After(*in.EndTime))
 	})
-	out, err := describe(all, func(p *fsm.ScalingPart, x *types.ScheduledUpdateGroupAction) {
+	out, err := describe(all, func(p *scalingfsm.ScalingPart, x *types.ScheduledUpdateGroupAction) {
 		x.AutoScalingGroupName, x.ScheduledActionARN = &p.GroupName, aws.String(p.ARN(s.cfg.Region))
 		x.StartTime = cmp.Or(x.StartTime, operation.Time(p.Due))
 		x.Time = x.StartTime
@@ -189,7 +190,7 @@ func (s *Service) DescribeScheduledActions(ctx context.Context, c *principal.Cal
 }
 
 // reschedule repairs a recurring action that last ran under a clock that was ahead. It would otherwise pause until that date.
-func (l *look) reschedule(p *fsm.ScalingPart) error {
+func (l *look) reschedule(p *scalingfsm.ScalingPart) error {
 	if p.Due <= l.now.Add(24*time.Hour).UnixMilli() {
 		return nil
 	}
@@ -200,14 +201,14 @@ func (l *look) reschedule(p *fsm.ScalingPart) error {
 	// The margin keeps a leader whose time is slightly behind from repeating the last run. schedule reports an error of due.
 	if next, err := due(&x, l.now.Add(time.Minute)); err == nil && !next.IsZero() && next.UnixMilli() < p.Due {
 		p.Due = next.UnixMilli()
-		fsm.ScalingParts.Save(l.d, p.Key(), *p)
+		scalingfsm.ScalingParts.Save(l.d, p.Key(), *p)
 	}
 	return nil
 }
 
 // schedule carries out the scheduled actions that are due. One that was missed while no node led runs once, late.
 func (l *look) schedule() error {
-	for _, p := range partsOf(l.d.View(), &l.ScalingGroup, fsm.ScalingSchedule) {
+	for _, p := range partsOf(l.d.View(), &l.ScalingGroup, scalingfsm.ScalingSchedule) {
 		if err := l.reschedule(&p); err != nil {
 			return err
 		}
@@ -222,14 +223,14 @@ func (l *look) schedule() error {
 		if err != nil { // this host may lack the time zones that another one has
 			l.cfg.Log.Warn("scheduled action failed; will retry in an hour", "action", p.Name, "group", l.Name, "account", l.Account, "err", err)
 			p.Due = l.now.Add(time.Hour).UnixMilli()
-			fsm.ScalingParts.Save(l.d, p.Key(), p)
+			scalingfsm.ScalingParts.Save(l.d, p.Key(), p)
 			continue
 		}
 		if next.IsZero() {
-			fsm.ScalingParts.Remove(l.d, p.Key())
+			scalingfsm.ScalingParts.Remove(l.d, p.Key())
 		} else {
 			p.Due = next.UnixMilli()
-			fsm.ScalingParts.Save(l.d, p.Key(), p)
+			scalingfsm.ScalingParts.Save(l.d, p.Key(), p)
 		}
 		if !l.suspended("ScheduledActions") {
 			l.bound(x.MinSize, x.MaxSize, x.DesiredCapacity, "a scheduled action update")

@@ -6,6 +6,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // onDemandShare returns how much of a capacity should be On-Demand Instances. It is rounded up, as in AWS.
@@ -16,7 +17,7 @@ func onDemandShare(d *definition, capacity int32) int32 {
 	return base + int32((int64(capacity-base)*int64(percent)+99)/100)
 }
 
-func isSpot(v *fsm.View, m *fsm.ScalingMember) bool {
+func isSpot(v *fsm.View, m *scalingfsm.ScalingMember) bool {
 	i, _ := fsm.Instances.Get(v, m.Instance)
 	return i.SpotRequest != ""
 }
@@ -28,7 +29,7 @@ func (w *work) nextIsSpot(v *fsm.View) bool {
 		return false
 	}
 	var total, regular int32
-	for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(w.group.ID)) {
+	for _, m := range scalingfsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(w.group.ID)) {
 		if counts(&m) && w.due[m.Instance] == "" {
 			if total += units(&m); !isSpot(v, &m) {
 				regular += units(&m)
@@ -39,7 +40,7 @@ func (w *work) nextIsSpot(v *fsm.View) bool {
 }
 
 // inSurplusMarket narrows the candidates for a termination to the purchase option of which the group has too much.
-func (l *look) inSurplusMarket(from []*fsm.ScalingMember) []*fsm.ScalingMember {
+func (l *look) inSurplusMarket(from []*scalingfsm.ScalingMember) []*scalingfsm.ScalingMember {
 	if l.def.MixedInstancesPolicy == nil {
 		return from
 	}
@@ -50,7 +51,7 @@ func (l *look) inSurplusMarket(from []*fsm.ScalingMember) []*fsm.ScalingMember {
 		}
 	}
 	spot := regular <= onDemandShare(&l.def, l.want)
-	return least(from, func(m *fsm.ScalingMember) int64 {
+	return least(from, func(m *scalingfsm.ScalingMember) int64 {
 		if isSpot(l.d.View(), m) == spot {
 			return 0
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 func (r *rig) wantSpot(desired int32, want int) {
@@ -18,7 +19,7 @@ func (r *rig) wantSpot(desired int32, want int) {
 	all, got := ids(r.group("web")), 0
 	r.View(func(v *fsm.View) {
 		for _, id := range all {
-			if isSpot(v, &fsm.ScalingMember{Instance: fsm.InstanceID(id)}) {
+			if isSpot(v, &scalingfsm.ScalingMember{Instance: fsm.InstanceID(id)}) {
 				got++
 			}
 		}

@@ -9,28 +9,28 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
-	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 const standby = string(types.LifecycleStateStandby)
 
 // moved is what happens to instances that enter or leave standby.
 type moved struct {
-	gone []fsm.ScalingActivity
-	of   fsm.ScalingGroup
+	gone []scalingfsm.ScalingActivity
+	of   scalingfsm.ScalingGroup
 }
 
 func (x *moved) out(s *Service) []types.Activity {
-	return operation.Each(x.gone, func(a fsm.ScalingActivity) types.Activity { return s.activityOut(&x.of, a) })
+	return operation.Each(x.gone, func(a scalingfsm.ScalingActivity) types.Activity { return s.activityOut(&x.of, a) })
 }
 
 // note records the move of an instance.
-func (x *moved) note(l *look, m *fsm.ScalingMember, what, cause string) error {
+func (x *moved) note(l *look, m *scalingfsm.ScalingMember, what, cause string) error {
 	if !l.edited { // the first instance, perhaps of another try
 		x.gone = nil
 	}
-	a, err := l.begin(fsm.ScalingActivity{
-		Status: fsm.ActivitySuccessful, Ended: l.now.UnixMilli(), Instance: m.Instance, Description: "Moving EC2 instance " + what + ": " + string(m.Instance), Details: details(m),
+	a, err := l.begin(scalingfsm.ScalingActivity{
+		Status: scalingfsm.ActivitySuccessful, Ended: l.now.UnixMilli(), Instance: m.Instance, Description: "Moving EC2 instance " + what + ": " + string(m.Instance), Details: details(m),
 		Cause: l.stamp() + "instance " + string(m.Instance) + " was moved " + cause,
 	})
 	x.gone, x.of = append(x.gone, a), l.ScalingGroup
@@ -40,7 +40,7 @@ func (x *moved) note(l *look, m *fsm.ScalingMember, what, cause string) error {
 // EnterStandby takes instances out of service without ending them. Others replace them unless the group is to be smaller.
 func (s *Service) EnterStandby(ctx context.Context, c *principal.Caller, in *sdk.EnterStandbyInput) (*sdk.EnterStandbyOutput, error) {
 	var x moved
-	err := s.changeNamed(ctx, c, *in.AutoScalingGroupName, in.InstanceIds, func(l *look, m *fsm.ScalingMember) error {
+	err := s.changeNamed(ctx, c, *in.AutoScalingGroupName, in.InstanceIds, func(l *look, m *scalingfsm.ScalingMember) error {
 		if m.State != inService {
 			return invalid("The instance %s is not in correct state for standby: it is %s.", m.Instance, m.State)
 		}
@@ -66,7 +66,7 @@ func (s *Service) EnterStandby(ctx context.Context, c *principal.Caller, in *sdk
 // ExitStandby puts instances back into service. The group grows by them.
 func (s *Service) ExitStandby(ctx context.Context, c *principal.Caller, in *sdk.ExitStandbyInput) (*sdk.ExitStandbyOutput, error) {
 	var x moved
-	err := s.changeNamed(ctx, c, *in.AutoScalingGroupName, in.InstanceIds, func(l *look, m *fsm.ScalingMember) error {
+	err := s.changeNamed(ctx, c, *in.AutoScalingGroupName, in.InstanceIds, func(l *look, m *scalingfsm.ScalingMember) error {
 		if m.State != standby {
 			return invalid("The instance %s is not in Standby.", m.Instance)
 		}

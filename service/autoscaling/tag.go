@@ -13,25 +13,26 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // taggedType is the only type of resource that has tags here.
 const taggedType = "auto-scaling-group"
 
-func plainTag(t fsm.ScalingTag) fsm.Tag { return t.Tag }
+func plainTag(t scalingfsm.ScalingTag) fsm.Tag { return t.Tag }
 
 // retag changes the tags of a group. Keys that are not in propagate keep their PropagateAtLaunch.
-func (s *Service) retag(have []fsm.ScalingTag, change operation.TagChange,
-	propagate map[string]bool) ([]fsm.ScalingTag, error) {
+func (s *Service) retag(have []scalingfsm.ScalingTag, change operation.TagChange,
+	propagate map[string]bool) ([]scalingfsm.ScalingTag, error) {
 	tags, err := s.steps.Retag(operation.Each(have, plainTag), change)
-	return operation.Each(tags, func(t fsm.Tag) fsm.ScalingTag {
+	return operation.Each(tags, func(t fsm.Tag) scalingfsm.ScalingTag {
 		on, set := propagate[t.Key]
-		was := slices.ContainsFunc(have, func(o fsm.ScalingTag) bool { return o.Propagate && o.Tag.Key == t.Key })
-		return fsm.ScalingTag{Tag: t, Propagate: on || !set && was}
+		was := slices.ContainsFunc(have, func(o scalingfsm.ScalingTag) bool { return o.Propagate && o.Tag.Key == t.Key })
+		return scalingfsm.ScalingTag{Tag: t, Propagate: on || !set && was}
 	}), err
 }
 
-func (s *Service) addTags(have []fsm.ScalingTag, tags []types.Tag) ([]fsm.ScalingTag, error) {
+func (s *Service) addTags(have []scalingfsm.ScalingTag, tags []types.Tag) ([]scalingfsm.ScalingTag, error) {
 	change, propagate := operation.TagChange{}, map[string]bool{}
 	for _, t := range tags {
 		change.Add = append(change.Add, fsm.Tag{Key: aws.ToString(t.Key), Value: aws.ToString(t.Value)})
@@ -40,33 +41,33 @@ func (s *Service) addTags(have []fsm.ScalingTag, tags []types.Tag) ([]fsm.Scalin
 	return s.retag(have, change, propagate)
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
-	for _, x := range fsm.ScalingGroups.By(v, fsm.ByAccount, string(owner)) {
+	for _, x := range scalingfsm.ScalingGroups.By(v, fsm.ByAccount, string(owner)) {
 		visit(x.ARN(s.cfg.Region), operation.Each(x.Tags, plainTag))
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	_, name, _ := strings.Cut(arn, "/")
 	return s.steps.Change(ctx, func(d *fsm.Draft) (err error) {
-		g, ok := fsm.ScalingGroups.Read(d, fsm.ScalingGroupKey(account(c), name))
+		g, ok := scalingfsm.ScalingGroups.Read(d, scalingfsm.ScalingGroupKey(account(c), name))
 		if !ok || g.ARN(s.cfg.Region) != arn {
 			return invalid("AutoScalingGroup not found - AutoScaling Group %s not found", name)
 		}
 		g.Tags, err = s.retag(g.Tags, change, nil)
-		fsm.ScalingGroups.Save(d, g.Key(), g)
+		scalingfsm.ScalingGroups.Save(d, g.Key(), g)
 		return err
 	})
 }
 
-func tagOut(group string, t fsm.ScalingTag) types.TagDescription {
+func tagOut(group string, t scalingfsm.ScalingTag) types.TagDescription {
 	return types.TagDescription{ResourceId: &group, ResourceType: aws.String(taggedType), Key: &t.Tag.Key, Value: &t.Tag.Value, PropagateAtLaunch: &t.Propagate}
 }
 
 // changeTags changes the tags of the groups that a request names.
-func (s *Service) changeTags(ctx context.Context, c *principal.Caller, tags []types.Tag, change func(have []fsm.ScalingTag, named []types.Tag) ([]fsm.ScalingTag, error)) error {
+func (s *Service) changeTags(ctx context.Context, c *principal.Caller, tags []types.Tag, change func(have []scalingfsm.ScalingTag, named []types.Tag) ([]scalingfsm.ScalingTag, error)) error {
 	named := map[string][]types.Tag{}
 	var groups []string
 	for _, t := range tags {
@@ -80,7 +81,7 @@ func (s *Service) changeTags(ctx context.Context, c *principal.Caller, tags []ty
 	}
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		for _, name := range groups {
-			g, ok := fsm.ScalingGroups.Read(d, fsm.ScalingGroupKey(account(c), name))
+			g, ok := scalingfsm.ScalingGroups.Read(d, scalingfsm.ScalingGroupKey(account(c), name))
 			if !ok {
 				return invalid("AutoScalingGroup not found - AutoScaling Group %s not found", name)
 			}
@@ -88,7 +89,7 @@ func (s *Service) changeTags(ctx context.Context, c *principal.Caller, tags []ty
 			if g.Tags, err = change(g.Tags, named[name]); err != nil {
 				return err
 			}
-			fsm.ScalingGroups.Save(d, g.Key(), g)
+			scalingfsm.ScalingGroups.Save(d, g.Key(), g)
 		}
 		return nil
 	})
@@ -101,8 +102,8 @@ func (s *Service) CreateOrUpdateTags(ctx context.Context, c *principal.Caller, i
 
 // DeleteTags takes tags from groups. A value that is given has to match.
 func (s *Service) DeleteTags(ctx context.Context, c *principal.Caller, in *sdk.DeleteTagsInput) (*sdk.DeleteTagsOutput, error) {
-	return &sdk.DeleteTagsOutput{}, s.changeTags(ctx, c, in.Tags, func(have []fsm.ScalingTag, named []types.Tag) ([]fsm.ScalingTag, error) {
-		return slices.DeleteFunc(slices.Clone(have), func(t fsm.ScalingTag) bool {
+	return &sdk.DeleteTagsOutput{}, s.changeTags(ctx, c, in.Tags, func(have []scalingfsm.ScalingTag, named []types.Tag) ([]scalingfsm.ScalingTag, error) {
+		return slices.DeleteFunc(slices.Clone(have), func(t scalingfsm.ScalingTag) bool {
 			return slices.ContainsFunc(named, func(o types.Tag) bool {
 				return *o.Key == t.Tag.Key && (aws.ToString(o.Value) == "" || *o.Value == t.Tag.Value)
 			})
@@ -112,7 +113,7 @@ func (s *Service) DeleteTags(ctx context.Context, c *principal.Caller, in *sdk.D
 
 // tagRow is a tag of a group.
 type tagRow struct {
-	fsm.ScalingTag
+	scalingfsm.ScalingTag
 	group string
 }
 
@@ -128,7 +129,7 @@ func (s *Service) DescribeTags(ctx context.Context, c *principal.Caller, in *sdk
 	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[tagRow]{
 		Filters: tagFilters, Limits: pages, Key: func(r tagRow) string { return fsm.Key(r.group, r.Tag.Key) },
 		Rows: func(v *fsm.View) (rows []tagRow, err error) {
-			for _, g := range fsm.ScalingGroups.Scan(v, fsm.ScalingGroupKey(account(c), "")) {
+			for _, g := range scalingfsm.ScalingGroups.Scan(v, scalingfsm.ScalingGroupKey(account(c), "")) {
 				for _, t := range g.Tags {
 					rows = append(rows, tagRow{t, g.Name})
 				}

@@ -13,6 +13,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // Targets has the target groups of load balancers, by their ARNs.
@@ -26,7 +27,7 @@ type Targets interface {
 }
 
 // isTarget tells whether an instance has a state in one of the group's target groups.
-func (l *look) isTarget(m *fsm.ScalingMember, state string) bool {
+func (l *look) isTarget(m *scalingfsm.ScalingMember, state string) bool {
 	return slices.ContainsFunc(l.def.TargetGroupARNs, func(arn string) bool {
 		return l.cfg.Targets.TargetState(l.d.View(), l.Account, arn, m.Instance) == state
 	})
@@ -51,11 +52,13 @@ func (l *look) register() {
 }
 
 // failsAsTarget tells whether the group replaces an instance because load balancers find it unhealthy.
-func (l *look) failsAsTarget(m *fsm.ScalingMember) bool { return !l.grace(m) && l.unhealthyTarget(m) }
+func (l *look) failsAsTarget(m *scalingfsm.ScalingMember) bool {
+	return !l.grace(m) && l.unhealthyTarget(m)
+}
 
 // unhealthyTarget tells whether the group heeds load balancers, and they find an instance unhealthy. Replacements ask for each pair of instances, so the
 // look keeps the answer.
-func (l *look) unhealthyTarget(m *fsm.ScalingMember) bool {
+func (l *look) unhealthyTarget(m *scalingfsm.ScalingMember) bool {
 	if !strings.Contains(aws.ToString(l.def.HealthCheckType), "ELB") {
 		return false
 	}
@@ -68,7 +71,9 @@ func (l *look) unhealthyTarget(m *fsm.ScalingMember) bool {
 }
 
 // drains tells whether an instance that is to end still has connections by load balancers. A group that is being deleted does not wait for them.
-func (l *look) drains(m *fsm.ScalingMember) bool { return !l.Ending && l.isTarget(m, "draining") }
+func (l *look) drains(m *scalingfsm.ScalingMember) bool {
+	return !l.Ending && l.isTarget(m, "draining")
+}
 
 // AttachLoadBalancerTargetGroups registers a group's instances with further target groups, also those that come later.
 func (s *Service) AttachLoadBalancerTargetGroups(
@@ -117,10 +122,10 @@ func (s *Service) changeTargets(ctx context.Context, c *principal.Caller, name s
 		if err != nil {
 			return err
 		}
-		if l.Definition, err = json.Marshal(members); err != nil {
+		if l.ScalingGroup.Definition, err = json.Marshal(members); err != nil {
 			return err
 		}
-		if len(l.Definition) > maxDefinition {
+		if len(l.ScalingGroup.Definition) > maxDefinition {
 			return invalid("The definition of the group is longer than %d bytes.", maxDefinition)
 		}
 		joins, leaves := map[fsm.InstanceID]bool{}, map[fsm.InstanceID]bool{}
@@ -161,7 +166,7 @@ func (s *Service) targetStates(ctx context.Context, c *principal.Caller, in any,
 			}
 			for _, arn := range l.def.TargetGroupARNs {
 				state := "Added"
-				if slices.ContainsFunc(l.members, func(m fsm.ScalingMember) bool {
+				if slices.ContainsFunc(l.members, func(m scalingfsm.ScalingMember) bool {
 					return s.cfg.Targets.TargetState(v, l.Account, arn, m.Instance) == "healthy"
 				}) {
 					state = inService

@@ -192,7 +192,7 @@ func TestTrafficSourcesAreTargetGroups(t *testing.T) {
 		t.Errorf("%+v, %v; targets %s", out, err, r.targets("web"))
 	}
 
-	access := actions.New(ec2test.Region, r.Group.View).Access("autoscaling")
+	access := actions.New(ec2test.Region, r.Group.View, permissions).Access("autoscaling")
 	for op, in := range map[string]any{"AttachTrafficSources": attach, "CreateAutoScalingGroup": create} {
 		keys := fmt.Sprint(access(ec2test.Alice, op, in)[0])
 		if strings.Count(keys, ":targetgroup/") != 2 {

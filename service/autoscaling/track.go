@@ -21,6 +21,8 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // Metrics reads metrics of accounts, and keeps those of groups.
@@ -113,14 +115,14 @@ func customQueries(m *types.CustomizedMetricSpecification) (out []cwtypes.Metric
 
 // alarm is an alarm of CloudWatch with what it was asked for.
 type alarm struct {
-	fsm.Alarm
+	alarmfsm.Alarm
 	def cloudwatch.PutMetricAlarmInput
 }
 
 // callers returns the alarms that have a policy carried out in some state.
-func callers(v *fsm.View, p *fsm.ScalingPart, region string) (out []alarm) {
+func callers(v *fsm.View, p *scalingfsm.ScalingPart, region string) (out []alarm) {
 	arn := p.ARN(region)
-	for _, x := range fsm.Alarms.Scan(v, fsm.AlarmKey(p.Account, "")) {
+	for _, x := range alarmfsm.Alarms.Scan(v, alarmfsm.AlarmKey(p.Account, "")) {
 		a := alarm{Alarm: x}
 		if err := json.Unmarshal(x.Definition, &a.def); err == nil && slices.Contains(slices.Concat(a.def.AlarmActions, a.def.OKActions, a.def.InsufficientDataActions), arn) {
 			out = append(out, a)
@@ -185,7 +187,7 @@ func (s *Service) values(ctx context.Context, owner fsm.AccountID, queries []cwt
 
 // tracked returns the last value of the metric that a group follows, and its highest one while the group could have become smaller. ok is false
 // if it has none.
-func (s *Service) tracked(ctx context.Context, g *fsm.ScalingGroup, members []fsm.ScalingMember, t *types.TargetTrackingConfiguration) (last, high float64, ok bool, err error) {
+func (s *Service) tracked(ctx context.Context, g *scalingfsm.ScalingGroup, members []scalingfsm.ScalingMember, t *types.TargetTrackingConfiguration) (last, high float64, ok bool, err error) {
 	var queries []cwtypes.MetricDataQuery
 	if m := t.CustomizedMetricSpecification; m != nil {
 		if queries, err = customQueries(m); err != nil {
@@ -219,16 +221,16 @@ func (s *Service) tracked(ctx context.Context, g *fsm.ScalingGroup, members []fs
 }
 
 // judge has the policies of a group carried out that its alarms and metrics ask for.
-func (s *Service) judge(ctx context.Context, g *fsm.ScalingGroup) error {
-	var policies []fsm.ScalingPart
-	var members []fsm.ScalingMember
+func (s *Service) judge(ctx context.Context, g *scalingfsm.ScalingGroup) error {
+	var policies []scalingfsm.ScalingPart
+	var members []scalingfsm.ScalingMember
 	called := map[string][]alarm{}
 	err := s.cfg.Control.View(func(v *fsm.View) error {
-		policies = partsOf(v, g, fsm.ScalingPolicy)
+		policies = partsOf(v, g, scalingfsm.ScalingPolicy)
 		for _, p := range policies {
 			called[p.Name] = slices.DeleteFunc(callers(v, &p, s.cfg.Region), func(a alarm) bool { return !a.calls(p.ARN(s.cfg.Region)) })
 		}
-		for _, m := range fsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
+		for _, m := range scalingfsm.ScalingMembers.By(v, fsm.ByScalingGroup, string(g.ID)) {
 			if m.State == inService {
 				members = append(members, m)
 			}
@@ -284,7 +286,7 @@ func (s *Service) judge(ctx context.Context, g *fsm.ScalingGroup) error {
 const alarmed = "AlarmNotification"
 
 // answer carries out a policy that an alarm asks for, again each minute as long as the alarm stays in its state, except while the group cools.
-func (s *Service) answer(ctx context.Context, p *fsm.ScalingPart, x *sdk.PutScalingPolicyInput, a *alarm) error {
+func (s *Service) answer(ctx context.Context, p *scalingfsm.ScalingPart, x *sdk.PutScalingPolicyInput, a *alarm) error {
 	breach := 0.0
 	if *x.PolicyType == stepwise {
 		value, ok, err := s.latest(ctx, a, aws.ToString(x.MetricAggregationType))
@@ -294,7 +296,7 @@ func (s *Service) answer(ctx context.Context, p *fsm.ScalingPart, x *sdk.PutScal
 		breach = value - *a.def.Threshold
 	}
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
-		now, ok := fsm.ScalingParts.Read(d, p.Key())
+		now, ok := scalingfsm.ScalingParts.Read(d, p.Key())
 		l, err := s.see(d, p.Account, p.GroupName)
 		if err != nil || !ok || now.ID != p.ID || l.Ending || l.suspended(alarmed) || l.now.Sub(time.UnixMilli(l.Scaled)) < l.warmup(x) {
 			return err
@@ -305,7 +307,7 @@ func (s *Service) answer(ctx context.Context, p *fsm.ScalingPart, x *sdk.PutScal
 }
 
 // aim returns the size by which a metric would come to its target, and why.
-func (s *Service) aim(ctx context.Context, g *fsm.ScalingGroup, members []fsm.ScalingMember, p *fsm.ScalingPart, x *sdk.PutScalingPolicyInput) (int32, string, error) {
+func (s *Service) aim(ctx context.Context, g *scalingfsm.ScalingGroup, members []scalingfsm.ScalingMember, p *scalingfsm.ScalingPart, x *sdk.PutScalingPolicyInput) (int32, string, error) {
 	l := look{ScalingGroup: *g, now: s.cfg.Clock()}
 	var err error
 	if l.def, err = decode(g); err != nil {

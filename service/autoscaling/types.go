@@ -10,15 +10,16 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // DescribeAccountLimits returns how many groups and launch configurations the account has and can have.
 func (s *Service) DescribeAccountLimits(ctx context.Context, c *principal.Caller, _ *sdk.DescribeAccountLimitsInput) (*sdk.DescribeAccountLimitsOutput, error) {
 	out := &sdk.DescribeAccountLimitsOutput{}
 	return out, s.steps.Read(ctx, func(v *fsm.View) error {
-		quota := fsm.ScalingGroups.Is.Quota
+		quota := scalingfsm.ScalingGroups.Is.Quota
 		out.MaxNumberOfAutoScalingGroups, out.NumberOfAutoScalingGroups = aws.Int32(int32(fsm.QuotaOf(v, account(c), quota))), aws.Int32(int32(fsm.UsedOf(v, account(c), quota)))
-		quota = fsm.LaunchConfigurations.Is.Quota
+		quota = scalingfsm.LaunchConfigurations.Is.Quota
 		out.MaxNumberOfLaunchConfigurations = aws.Int32(int32(fsm.QuotaOf(v, account(c), quota)))
 		out.NumberOfLaunchConfigurations = aws.Int32(int32(fsm.UsedOf(v, account(c), quota)))
 		return nil

@@ -15,6 +15,7 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // States of instances in a warm pool. Those of terminations are the group's, with the prefix.
@@ -34,10 +35,10 @@ const intoPool, intoService = true, false
 const startPatience = 2 * time.Minute
 
 // phase returns an instance's state without the prefix of warm pools.
-func phase(m *fsm.ScalingMember) string { return strings.TrimPrefix(m.State, warmedPrefix) }
+func phase(m *scalingfsm.ScalingMember) string { return strings.TrimPrefix(m.State, warmedPrefix) }
 
 // pooled tells whether an instance counts for the size of the warm pool.
-func pooled(m *fsm.ScalingMember) bool { return m.Warmed() && !m.Ends() }
+func pooled(m *scalingfsm.ScalingMember) bool { return m.Warmed() && !m.Ends() }
 
 // poolDesired returns how many instances the warm pool should have.
 func (l *look) poolDesired() int32 {
@@ -65,7 +66,7 @@ func (l *look) fitPool() error {
 	}
 	deleted := l.pool.Status == types.WarmPoolStatusPendingDelete
 	if deleted && l.poolIsEmpty() {
-		fsm.ScalingParts.Remove(l.d, poolKey(&l.ScalingGroup))
+		scalingfsm.ScalingParts.Remove(l.d, poolKey(&l.ScalingGroup))
 		return nil
 	}
 	fits := l.size() >= l.want && l.victim() == nil
@@ -78,8 +79,8 @@ func (l *look) fitPool() error {
 		return nil
 	}
 	for range min(l.poolLacks()-int32(len(l.launches(intoPool))), maxAtOnce) {
-		_, err := l.begin(fsm.ScalingActivity{
-			Status: fsm.ActivityWaits, Warmed: true, Description: "Launching a new EC2 instance into warm pool",
+		_, err := l.begin(scalingfsm.ScalingActivity{
+			Status: scalingfsm.ActivityWaits, Warmed: true, Description: "Launching a new EC2 instance into warm pool",
 			Cause: l.stamp() + "an instance was launched in response to a difference between the warm pool's desired and actual size.",
 		})
 		if err != nil {
@@ -94,7 +95,7 @@ func (l *look) fitPool() error {
 func (l *look) trimPool(surplus bool) error {
 	for range maxAtOnce {
 		why := refreshed
-		i := slices.IndexFunc(l.members, func(m fsm.ScalingMember) bool {
+		i := slices.IndexFunc(l.members, func(m scalingfsm.ScalingMember) bool {
 			return pooled(&m) && (l.aged(&m) || slices.Contains(l.outdated, m.Instance))
 		})
 		if i >= 0 && l.aged(&l.members[i]) {
@@ -102,8 +103,8 @@ func (l *look) trimPool(surplus bool) error {
 		}
 		if i < 0 && surplus && l.poolLacks() < 0 {
 			why = "a difference between the warm pool's desired and actual size."
-			if i = slices.IndexFunc(l.members, func(m fsm.ScalingMember) bool { return strings.HasPrefix(m.State, warmedPending) }); i < 0 {
-				i = slices.IndexFunc(l.members, func(m fsm.ScalingMember) bool { return pooled(&m) })
+			if i = slices.IndexFunc(l.members, func(m scalingfsm.ScalingMember) bool { return strings.HasPrefix(m.State, warmedPending) }); i < 0 {
+				i = slices.IndexFunc(l.members, func(m scalingfsm.ScalingMember) bool { return pooled(&m) })
 			}
 		}
 		if i < 0 {
@@ -118,11 +119,11 @@ func (l *look) trimPool(surplus bool) error {
 
 // drawable returns the instance of the warm pool that goes into service next: one that is prepared, in the zone with the least capacity. It returns nil if
 // there is none.
-func (l *look) drawable() *fsm.ScalingMember {
+func (l *look) drawable() *scalingfsm.ScalingMember {
 	if l.pool == nil || l.pool.Status != "" {
 		return nil
 	}
-	var from []*fsm.ScalingMember
+	var from []*scalingfsm.ScalingMember
 	zones := map[string]int64{}
 	for i := range l.members {
 		switch m := &l.members[i]; {
@@ -135,7 +136,7 @@ func (l *look) drawable() *fsm.ScalingMember {
 	if len(from) == 0 {
 		return nil
 	}
-	return least(from, func(m *fsm.ScalingMember) int64 { return zones[m.Zone] })[0]
+	return least(from, func(m *scalingfsm.ScalingMember) int64 { return zones[m.Zone] })[0]
 }
 
 // draw moves instances from the warm pool into the group, whose capacity is have, until it has what it wants.
@@ -145,38 +146,38 @@ func (l *look) draw(have int32) error {
 		if m == nil {
 			return nil
 		}
-		a, err := l.begin(fsm.ScalingActivity{
-			Status: fsm.ActivityPreService, Instance: m.Instance, Description: "Launching a new EC2 instance from warm pool: " + string(m.Instance), Details: details(m), Cause: l.grown(n, n+1),
+		a, err := l.begin(scalingfsm.ScalingActivity{
+			Status: scalingfsm.ActivityPreService, Instance: m.Instance, Description: "Launching a new EC2 instance from warm pool: " + string(m.Instance), Details: details(m), Cause: l.grown(n, n+1),
 		})
 		if err != nil {
 			return err
 		}
-		m.Activity, m.Origin, m.Protected = a.Number, fsm.FromWarmPool, aws.ToBool(l.def.NewInstancesProtectedFromScaleIn)
+		m.Activity, m.Origin, m.Protected = a.Number, scalingfsm.FromWarmPool, aws.ToBool(l.def.NewInstancesProtectedFromScaleIn)
 		l.enter(m, pending)
 	}
 	return nil
 }
 
 // reuses tells whether an instance returns to the warm pool when the group shrinks.
-func (l *look) reuses(m *fsm.ScalingMember) bool {
+func (l *look) reuses(m *scalingfsm.ScalingMember) bool {
 	return l.pool != nil && l.pool.InstanceReusePolicy != nil && aws.ToBool(l.pool.InstanceReusePolicy.ReuseOnScaleIn) && l.poolLacks() > 0 &&
 		m.State == inService && m.Unhealthy == "" && !l.aged(m) && !slices.Contains(l.outdated, m.Instance)
 }
 
 // putBack moves an instance into the warm pool. The hooks of terminations hold it up, as in AWS.
-func (l *look) putBack(m *fsm.ScalingMember, cause string) error {
-	a, err := l.begin(fsm.ScalingActivity{
-		Status: fsm.ActivityInProgress, Instance: m.Instance, Description: "Moving EC2 instance to warm pool: " + string(m.Instance), Details: details(m), Cause: cause,
+func (l *look) putBack(m *scalingfsm.ScalingMember, cause string) error {
+	a, err := l.begin(scalingfsm.ScalingActivity{
+		Status: scalingfsm.ActivityInProgress, Instance: m.Instance, Description: "Moving EC2 instance to warm pool: " + string(m.Instance), Details: details(m), Cause: cause,
 	})
 	if err != nil {
 		return err
 	}
-	m.Activity, m.Origin = a.Number, fsm.FromGroup
+	m.Activity, m.Origin = a.Number, scalingfsm.FromGroup
 	return l.prepare(m, onTerminate)
 }
 
 // prepare has an instance wait for hooks on its way into the warm pool.
-func (l *look) prepare(m *fsm.ScalingMember, transition string) error {
+func (l *look) prepare(m *scalingfsm.ScalingMember, transition string) error {
 	waits, err := l.hold(m, transition)
 	if waits {
 		l.progress(m, midway)
@@ -188,13 +189,13 @@ func (l *look) prepare(m *fsm.ScalingMember, transition string) error {
 }
 
 // followWarmed follows the state of an instance that counts for the warm pool.
-func (l *look) followWarmed(m *fsm.ScalingMember, i fsm.Instance, gone bool) error {
+func (l *look) followWarmed(m *scalingfsm.ScalingMember, i fsm.Instance, gone bool) error {
 	runs, stopped := i.State == fsm.InstanceRunning, i.State == fsm.InstanceStopped
 	why := m.Unhealthy
 	switch {
 	case gone:
 		if strings.HasPrefix(m.State, warmedPending) {
-			l.finish(m, fsm.ActivityFailed, "The instance was terminated while entering the warm pool. "+
+			l.finish(m, scalingfsm.ActivityFailed, "The instance was terminated while entering the warm pool. "+
 				"Termination Reason: "+i.Reason.Code+": "+i.Reason.Message)
 			l.failed()
 		}
@@ -227,18 +228,18 @@ func (l *look) poolStops() bool {
 }
 
 // starts tells whether an instance has left the warm pool and has yet to be started.
-func (l *look) starts(m *fsm.ScalingMember, i *fsm.Instance) bool {
-	return m.State == pending && m.Origin == fsm.FromWarmPool && i.State == fsm.InstanceStopped && l.now.Sub(time.UnixMilli(m.Since)) < startPatience
+func (l *look) starts(m *scalingfsm.ScalingMember, i *fsm.Instance) bool {
+	return m.State == pending && m.Origin == scalingfsm.FromWarmPool && i.State == fsm.InstanceStopped && l.now.Sub(time.UnixMilli(m.Since)) < startPatience
 }
 
 // turned handles the result of starting or stopping a member. One that EC2 has refused is terminated.
-func (s *Service) turned(ctx context.Context, was fsm.ScalingMember, err error) error {
+func (s *Service) turned(ctx context.Context, was scalingfsm.ScalingMember, err error) error {
 	e := (*protocol.Error)(nil)
 	if !errors.As(err, &e) || e.Status >= http.StatusInternalServerError && e.Code != noCapacity {
 		return err
 	}
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
-		if now, ok := fsm.ScalingMembers.Read(d, was.Instance); !ok || now.State != was.State || now.Activity != was.Activity {
+		if now, ok := scalingfsm.ScalingMembers.Read(d, was.Instance); !ok || now.State != was.State || now.Activity != was.Activity {
 			return nil
 		}
 		l, err := s.see(d, was.Account, was.GroupName)
@@ -249,7 +250,7 @@ func (s *Service) turned(ctx context.Context, was fsm.ScalingMember, err error) 
 		if err != nil {
 			return err
 		}
-		l.finish(m, fsm.ActivityFailed, e.Message)
+		l.finish(m, scalingfsm.ActivityFailed, e.Message)
 		if m.Warmed() { // the next one would fail to stop, too
 			l.failed()
 		}

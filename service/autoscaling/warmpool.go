@@ -12,17 +12,18 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // poolName is the name of the part that has a warm pool's configuration. A group has one at most.
 const poolName = "pool"
 
-func poolKey(g *fsm.ScalingGroup) string {
-	return fsm.ScalingPartKey(g.Account, g.Name, fsm.ScalingWarmPool, poolName)
+func poolKey(g *scalingfsm.ScalingGroup) string {
+	return scalingfsm.ScalingPartKey(g.Account, g.Name, scalingfsm.ScalingWarmPool, poolName)
 }
 
 // poolOf returns the configuration in a part; nil if there is no such part.
-func poolOf(p fsm.ScalingPart, exists bool) (*types.WarmPoolConfiguration, error) {
+func poolOf(p scalingfsm.ScalingPart, exists bool) (*types.WarmPoolConfiguration, error) {
 	if !exists {
 		return nil, nil
 	}
@@ -69,7 +70,7 @@ func (s *Service) PutWarmPool(ctx context.Context, c *principal.Caller, in *sdk.
 		}
 		l.Retry, l.edited = 0, true // the record's change also overtakes decisions that have not seen the pool
 		l.save()
-		_, err = s.put(d, &l.ScalingGroup, fsm.ScalingWarmPool, poolName, l.pool)
+		_, err = s.put(d, &l.ScalingGroup, scalingfsm.ScalingWarmPool, poolName, l.pool)
 		return err
 	})
 }
@@ -85,18 +86,18 @@ func (s *Service) DeleteWarmPool(ctx context.Context, c *principal.Caller, in *s
 		case l.pool == nil:
 			return invalid("No warm pool found for the Auto Scaling group %s.", l.Name)
 		case l.poolIsEmpty():
-			fsm.ScalingParts.Remove(d, poolKey(&l.ScalingGroup))
+			scalingfsm.ScalingParts.Remove(d, poolKey(&l.ScalingGroup))
 			return nil
 		case !aws.ToBool(in.ForceDelete):
 			return bad("ResourceInUse", "The warm pool of %s has instances. Set its sizes to 0 and wait, or use ForceDelete.", l.Name)
 		}
 		l.pool.Status = types.WarmPoolStatusPendingDelete
-		_, err = s.put(d, &l.ScalingGroup, fsm.ScalingWarmPool, poolName, l.pool)
+		_, err = s.put(d, &l.ScalingGroup, scalingfsm.ScalingWarmPool, poolName, l.pool)
 		return err
 	})
 }
 
-func warmed(m fsm.ScalingMember) bool { return m.Warmed() }
+func warmed(m scalingfsm.ScalingMember) bool { return m.Warmed() }
 
 func (l *look) poolIsEmpty() bool {
 	return !slices.ContainsFunc(l.members, warmed) && len(l.launches(intoPool)) == 0
@@ -105,15 +106,15 @@ func (l *look) poolIsEmpty() bool {
 // DescribeWarmPool describes a group's warm pool and its instances.
 func (s *Service) DescribeWarmPool(ctx context.Context, c *principal.Caller, in *sdk.DescribeWarmPoolInput) (*sdk.DescribeWarmPoolOutput, error) {
 	var pool *types.WarmPoolConfiguration
-	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[fsm.ScalingMember]{
-		Limits: operation.Limits{Least: 1, Most: 50, Usual: 50}, Key: func(m fsm.ScalingMember) string { return string(m.Instance) },
-		Rows: func(v *fsm.View) ([]fsm.ScalingMember, error) {
+	rows, next, err := operation.List(ctx, s.steps, in, operation.Listing[scalingfsm.ScalingMember]{
+		Limits: operation.Limits{Least: 1, Most: 50, Usual: 50}, Key: func(m scalingfsm.ScalingMember) string { return string(m.Instance) },
+		Rows: func(v *fsm.View) ([]scalingfsm.ScalingMember, error) {
 			l, err := s.see(fsm.NewDraft(v), account(c), *in.AutoScalingGroupName)
 			if err != nil {
 				return nil, err
 			}
 			pool = l.pool
-			return slices.DeleteFunc(l.members, func(m fsm.ScalingMember) bool { return !m.Warmed() }), nil
+			return slices.DeleteFunc(l.members, func(m scalingfsm.ScalingMember) bool { return !m.Warmed() }), nil
 		},
 	})
 	return &sdk.DescribeWarmPoolOutput{WarmPoolConfiguration: pool, NextToken: next, Instances: operation.Each(rows, instanceOut)}, err

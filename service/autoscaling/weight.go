@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 const maxWeight = 999
@@ -46,7 +47,7 @@ func checkWeights(all []types.LaunchTemplateOverrides) error {
 }
 
 // weigh returns the weight that the group gives an instance now. One whose type is no longer listed keeps its last weight.
-func (l *look) weigh(m *fsm.ScalingMember) int32 {
+func (l *look) weigh(m *scalingfsm.ScalingMember) int32 {
 	if !weighted(&l.def) {
 		return 0
 	}
@@ -83,12 +84,12 @@ func (l *look) reweigh() bool {
 }
 
 // units returns how much an instance adds to its group's capacity.
-func units(m *fsm.ScalingMember) int32 { return max(m.Weight, 1) }
+func units(m *scalingfsm.ScalingMember) int32 { return max(m.Weight, 1) }
 
 // lessBy returns the desired capacity without an instance. The last instance may have exceeded it, so the minimum bounds the result.
-func (l *look) lessBy(m *fsm.ScalingMember) int32 { return max(l.Desired-units(m), l.Min) }
+func (l *look) lessBy(m *scalingfsm.ScalingMember) int32 { return max(l.Desired-units(m), l.Min) }
 
-func weightOut(m *fsm.ScalingMember) *string {
+func weightOut(m *scalingfsm.ScalingMember) *string {
 	if m.Weight == 0 {
 		return nil
 	}

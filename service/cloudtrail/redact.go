@@ -14,14 +14,16 @@ import (
 	"hive/fsm"
 )
 
-// secret are the members, in lower case, whose values are never kept. CloudTrail hides them in the same words.
-var secret = map[string]bool{
+// secrets are the members, in lower case, whose values are never kept. CloudTrail hides them in the same words.
+type secrets map[string]bool
+
+var coreSecrets = secrets{
 	"password": true, "oldpassword": true, "newpassword": true, "secretaccesskey": true, "sessiontoken": true,
 	"privatekey": true, "privatekeymaterial": true, "keymaterial": true, "userdata": true, "base32stringseed": true, "qrcodepng": true,
 	"authenticationcode1": true, "authenticationcode2": true, "tokencode": true, "webidentitytoken": true,
 	"samlassertion": true, "assertionencryptionkey": true, "serversidecustomerkey": true, "ssecustomerkey": true,
 	"copysourcessecustomerkey": true, "encodedmessage": true, "clientsecret": true, "addprivatekey": true, "servicepassword": true, "servicecredentialsecret": true,
-	"secretstring": true, "rotationtoken": true, "token": true, "masteruserpassword": true, "tdecredentialpassword": true,
+	"token": true,
 }
 
 const hidden = "HIDDEN_DUE_TO_SECURITY_REASONS"
@@ -34,11 +36,11 @@ const maxText = 4 << 10
 
 // redacted is an input or an output of the SDK as JSON with names in lower camel case, without secrets and without what is
 // not set; nil when nothing is.
-func redacted(v any) []byte {
+func (s secrets) redacted(v any) []byte {
 	if v == nil {
 		return nil
 	}
-	value, set := plain(reflect.ValueOf(v), 0)
+	value, set := s.plain(reflect.ValueOf(v), 0)
 	if !set {
 		return nil
 	}
@@ -74,7 +76,7 @@ func clean(s string) string {
 const maxDepth = 12
 
 // plain is a value in types of JSON, and whether it says anything.
-func plain(v reflect.Value, depth int) (any, bool) {
+func (s secrets) plain(v reflect.Value, depth int) (any, bool) {
 	if depth > maxDepth {
 		return nil, false
 	}
@@ -83,23 +85,23 @@ func plain(v reflect.Value, depth int) (any, bool) {
 		if v.IsNil() {
 			return nil, false
 		}
-		out, _ := plain(v.Elem(), depth+1)
+		out, _ := s.plain(v.Elem(), depth+1)
 		return out, out != nil
 	case reflect.Struct:
-		return plainStruct(v, depth)
+		return s.plainStruct(v, depth)
 	case reflect.Slice:
 		if v.Type().Elem().Kind() == reflect.Uint8 || v.Len() == 0 {
 			return nil, false // bytes are data
 		}
 		out := make([]any, v.Len())
 		for i := range out {
-			out[i], _ = plain(v.Index(i), depth+1)
+			out[i], _ = s.plain(v.Index(i), depth+1)
 		}
 		return out, true
 	case reflect.Map:
 		out := map[string]any{}
 		for _, k := range v.MapKeys() {
-			out[k.String()], _ = plain(v.MapIndex(k), depth+1)
+			out[k.String()], _ = s.plain(v.MapIndex(k), depth+1)
 		}
 		return out, len(out) > 0
 	case reflect.String:
@@ -121,7 +123,7 @@ func short(s string) string {
 	return s
 }
 
-func plainStruct(v reflect.Value, depth int) (any, bool) {
+func (s secrets) plainStruct(v reflect.Value, depth int) (any, bool) {
 	if t, ok := v.Interface().(time.Time); ok {
 		return t.UTC().Format(time.RFC3339), true
 	}
@@ -131,8 +133,8 @@ func plainStruct(v reflect.Value, depth int) (any, bool) {
 		if !f.IsExported() || f.Name == "ResultMetadata" {
 			continue
 		}
-		value, set := plain(v.Field(i), depth+1)
-		if secret[strings.ToLower(f.Name)] || f.Name == "Value" && secretAttribute(v) {
+		value, set := s.plain(v.Field(i), depth+1)
+		if s[strings.ToLower(f.Name)] || f.Name == "Value" && s.secretAttribute(v) {
 			value, set = hidden, !v.Field(i).IsZero()
 		}
 		if text, ok := value.(string); ok && f.Name == "Endpoint" {
@@ -159,7 +161,7 @@ func withoutPassword(endpoint string) string {
 
 // secretAttribute tells of an input that has a secret in Value: that of Systems Manager's PutParameter, and one that names a secret member
 // in Attribute, as EC2's ModifyInstanceAttribute.
-func secretAttribute(v reflect.Value) bool {
+func (s secrets) secretAttribute(v reflect.Value) bool {
 	if v.Type().Name() == "PutParameterInput" {
 		return true
 	}
@@ -167,7 +169,7 @@ func secretAttribute(v reflect.Value) bool {
 	if a.IsValid() && a.Kind() == reflect.Pointer && !a.IsNil() {
 		a = a.Elem()
 	}
-	return a.IsValid() && a.Kind() == reflect.String && secret[strings.ToLower(a.String())]
+	return a.IsValid() && a.Kind() == reflect.String && s[strings.ToLower(a.String())]
 }
 
 func lowerCamel(name string) string {

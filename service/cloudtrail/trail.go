@@ -13,6 +13,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -41,15 +42,21 @@ type Config struct {
 	Log    *slog.Logger
 	// Services has all services, so that events can name the resources of each.
 	Services []*protocol.Service
+	Secrets  []string // of their definitions
 
 	// Kept returns the retention: an age, where 0 means 90 days as in CloudTrail, and a number of events per account, where 0 means
 	// 50,000.
 	Kept func() (age time.Duration, events int64)
+	// Terse reports whether disks are so full that a call's event must omit parameters beyond maxTerse. It may be nil.
+	Terse func(*protocol.Call) bool
 }
+
+const maxTerse = 512
 
 // Trail records calls. It is safe for concurrent use.
 type Trail struct {
 	cfg     Config
+	secrets secrets
 	started int64 // start of this process in Unix ms
 
 	mu      sync.Mutex // guards the fields below
@@ -75,7 +82,11 @@ const (
 
 // New returns a Trail. Its Run method records the events.
 func New(cfg Config) *Trail {
-	return &Trail{cfg: cfg, started: cfg.Clock().UnixMilli(), wake: make(chan struct{}, 1)}
+	hide := maps.Clone(coreSecrets)
+	for _, member := range cfg.Secrets {
+		hide[strings.ToLower(member)] = true
+	}
+	return &Trail{cfg: cfg, secrets: hide, started: cfg.Clock().UnixMilli(), wake: make(chan struct{}, 1)}
 }
 
 // Begin registers a call before its handler runs. Changes that are proposed with the returned context carry the call as their
@@ -385,7 +396,7 @@ func (t *Trail) asked(call *protocol.Call) fsm.AuditEvent {
 			e.UserName = s.Name
 		}
 	}
-	parameters := redacted(call.Input)
+	parameters := t.secrets.redacted(call.Input)
 	e.Parameters = kept(parameters)
 	found := targets{}
 	found.add(call, t.cfg.Services)
@@ -397,13 +408,16 @@ func (t *Trail) asked(call *protocol.Call) fsm.AuditEvent {
 // answered adds the result of a call to its event.
 func (t *Trail) answered(call *protocol.Call, e fsm.AuditEvent) fsm.AuditEvent {
 	e.Time = t.cfg.Clock().UnixMilli()
+	if len(e.Parameters) > maxTerse && t.cfg.Terse != nil && t.cfg.Terse(call) {
+		e.Parameters = []byte(`{"omitted":"low on disk space"}`)
+	}
 	if call.Err != nil {
 		refusal := &protocol.Error{Code: "InternalFailure"}
 		errors.As(call.Err, &refusal)
 		e.Code, e.Message = refusal.Code, clean(refusal.Message)
 		return e
 	}
-	response := redacted(call.Output)
+	response := t.secrets.redacted(call.Output)
 	e.Response, e.Index = kept(response), t.index()
 	found := targets{list: slices.Clone(e.Resources)} // the log entry shares the list
 	found.scan(response)

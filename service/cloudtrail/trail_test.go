@@ -395,7 +395,7 @@ func BenchmarkRedacted(b *testing.B) {
 	in := createUser("bob").Input
 	b.ReportAllocs()
 	for b.Loop() {
-		redacted(in)
+		coreSecrets.redacted(in)
 	}
 }
 

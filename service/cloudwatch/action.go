@@ -15,6 +15,8 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // Actions does what alarms ask for.
@@ -67,7 +69,7 @@ func (s *Service) checkActions(v *fsm.View, c *principal.Caller, in *definition)
 			continue
 		}
 		if a.policy != "" {
-			if _, ok := fsm.ScalingPolicyOf(v, account(c), arn); !ok {
+			if _, ok := scalingfsm.ScalingPolicyOf(v, account(c), arn); !ok {
 				return bad("ValidationError", "The action %s does not refer to a scaling policy.", arn)
 			}
 			continue
@@ -95,7 +97,7 @@ func instanceOf(in *definition) string {
 }
 
 // settle does the actions that an alarm owes. Those that take longer, or fail, stay owed for a while.
-func (s *Service) settle(ctx context.Context, x fsm.Alarm) {
+func (s *Service) settle(ctx context.Context, x alarmfsm.Alarm) {
 	late := s.cfg.Clock().UnixMilli()-x.Turned > patience.Milliseconds()
 	for _, arn := range x.Owed {
 		done, err := s.act(ctx, x, arn)
@@ -110,14 +112,14 @@ func (s *Service) settle(ctx context.Context, x fsm.Alarm) {
 			summary = "Failed to execute action " + arn
 		}
 		err = s.steps.Change(ctx, func(d *fsm.Draft) error {
-			now, ok := fsm.Alarms.Read(d, fsm.AlarmKey(x.Account, x.Name))
+			now, ok := alarmfsm.Alarms.Read(d, alarmfsm.AlarmKey(x.Account, x.Name))
 			i := slices.Index(now.Owed, arn)
 			if !ok || now.ID != x.ID || now.Turned != x.Turned || i < 0 {
 				return nil
 			}
 			now.Owed = slices.Delete(slices.Clone(now.Owed), i, i+1)
-			now.Log(d, fsm.AlarmEvent{Time: s.cfg.Clock().UnixMilli(), Kind: string(types.HistoryItemTypeAction), Summary: summary})
-			fsm.Alarms.Save(d, fsm.AlarmKey(now.Account, now.Name), now)
+			now.Log(d, alarmfsm.AlarmEvent{Time: s.cfg.Clock().UnixMilli(), Kind: string(types.HistoryItemTypeAction), Summary: summary})
+			alarmfsm.Alarms.Save(d, alarmfsm.AlarmKey(now.Account, now.Name), now)
 			return nil
 		})
 		if err != nil && ctx.Err() == nil {
@@ -126,7 +128,7 @@ func (s *Service) settle(ctx context.Context, x fsm.Alarm) {
 	}
 }
 
-func (s *Service) act(ctx context.Context, x fsm.Alarm, arn string) (done bool, err error) {
+func (s *Service) act(ctx context.Context, x alarmfsm.Alarm, arn string) (done bool, err error) {
 	a, err := s.actionOf(x.Account, arn)
 	if err != nil {
 		return true, err
@@ -145,7 +147,7 @@ func (s *Service) act(ctx context.Context, x fsm.Alarm, arn string) (done bool, 
 }
 
 // tell sends an alarm's message to the topic with an ARN, or else to the notification target with its name.
-func (s *Service) tell(ctx context.Context, x fsm.Alarm, d *definition, arn, name string) (done bool, err error) {
+func (s *Service) tell(ctx context.Context, x alarmfsm.Alarm, d *definition, arn, name string) (done bool, err error) {
 	body, err := s.message(x, d)
 	if err != nil {
 		return true, err
@@ -176,7 +178,7 @@ var snsStatistics = map[types.Statistic]string{
 }
 
 // message is what CloudWatch sends to topics.
-func (s *Service) message(x fsm.Alarm, d *definition) ([]byte, error) {
+func (s *Service) message(x alarmfsm.Alarm, d *definition) ([]byte, error) {
 	dimensions := []map[string]*string{}
 	for _, x := range d.Dimensions {
 		dimensions = append(dimensions, map[string]*string{"name": x.Name, "value": x.Value})

@@ -20,6 +20,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // definition is what an alarm was asked for. Its record has it in JSON, without name and tags.
@@ -47,19 +48,19 @@ func (s *Service) PutMetricAlarm(ctx context.Context, c *principal.Caller, in *s
 		if err := s.checkActions(d.View(), c, in); err != nil {
 			return err
 		}
-		key := fsm.AlarmKey(account(c), *in.AlarmName)
-		x, exists := fsm.Alarms.Read(d, key)
+		key := alarmfsm.AlarmKey(account(c), *in.AlarmName)
+		x, exists := alarmfsm.Alarms.Read(d, key)
 		summary := fmt.Sprintf("Alarm %q updated", *in.AlarmName)
 		if !exists {
 			summary = fmt.Sprintf("Alarm %q created", *in.AlarmName)
-			x = fsm.Alarm{
-				ID: fsm.AlarmID("alarm-" + hex.EncodeToString(random)[:17]), Account: account(c), Name: *in.AlarmName, Tags: tags,
+			x = alarmfsm.Alarm{
+				ID: alarmfsm.AlarmID("alarm-" + hex.EncodeToString(random)[:17]), Account: account(c), Name: *in.AlarmName, Tags: tags,
 				State: string(types.StateValueInsufficientData), Reason: "Unchecked: Initial alarm creation", Judged: now, Turned: now,
 			}
 		}
 		x.Definition, x.Defined, x.Quiet = stored, now, in.ActionsEnabled != nil && !*in.ActionsEnabled
-		x.Log(d, fsm.AlarmEvent{Time: now, Kind: string(types.HistoryItemTypeConfigurationUpdate), Summary: summary})
-		fsm.Alarms.Save(d, key, x)
+		x.Log(d, alarmfsm.AlarmEvent{Time: now, Kind: string(types.HistoryItemTypeConfigurationUpdate), Summary: summary})
+		alarmfsm.Alarms.Save(d, key, x)
 		return nil
 	})
 	return &sdk.PutMetricAlarmOutput{}, err
@@ -84,7 +85,7 @@ func encodeDefinition(in definition) ([]byte, error) {
 	return json.Marshal(members)
 }
 
-func definitionOf(x fsm.Alarm) (out definition, err error) {
+func definitionOf(x alarmfsm.Alarm) (out definition, err error) {
 	if err := json.Unmarshal(x.Definition, &out); err != nil {
 		return out, fmt.Errorf("definition of alarm %s: %w", x.ID, err)
 	}
@@ -189,8 +190,8 @@ func periodOf(queries []types.MetricDataQuery) int64 {
 func (s *Service) DeleteAlarms(ctx context.Context, c *principal.Caller, in *sdk.DeleteAlarmsInput) (*sdk.DeleteAlarmsOutput, error) {
 	return &sdk.DeleteAlarmsOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(in.AlarmNames))) {
-			if _, ok := fsm.Alarms.Read(d, fsm.AlarmKey(account(c), name)); ok {
-				fsm.Alarms.Remove(d, fsm.AlarmKey(account(c), name))
+			if _, ok := alarmfsm.Alarms.Read(d, alarmfsm.AlarmKey(account(c), name)); ok {
+				alarmfsm.Alarms.Remove(d, alarmfsm.AlarmKey(account(c), name))
 			}
 		}
 		return nil
@@ -210,10 +211,10 @@ func (s *Service) DisableAlarmActions(ctx context.Context, c *principal.Caller, 
 func (s *Service) quiet(ctx context.Context, c *principal.Caller, names []string, quiet bool) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-			key := fsm.AlarmKey(account(c), name)
-			if x, ok := fsm.Alarms.Read(d, key); ok && x.Quiet != quiet {
+			key := alarmfsm.AlarmKey(account(c), name)
+			if x, ok := alarmfsm.Alarms.Read(d, key); ok && x.Quiet != quiet {
 				x.Quiet = quiet
-				fsm.Alarms.Save(d, key, x)
+				alarmfsm.Alarms.Save(d, key, x)
 			}
 		}
 		return nil
@@ -226,7 +227,7 @@ func (s *Service) SetAlarmState(ctx context.Context, c *principal.Caller, in *sd
 		return nil, bad("InvalidFormat", "Data was not syntactically valid JSON.")
 	}
 	return &sdk.SetAlarmStateOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		x, ok := fsm.Alarms.Read(d, fsm.AlarmKey(account(c), *in.AlarmName))
+		x, ok := alarmfsm.Alarms.Read(d, alarmfsm.AlarmKey(account(c), *in.AlarmName))
 		if !ok {
 			return protocol.Errorf(404, "ResourceNotFound", "The alarm %s does not exist.", *in.AlarmName)
 		}
@@ -255,28 +256,28 @@ func noAlarm(arn string) *protocol.Error {
 	return protocol.Errorf(404, "ResourceNotFoundException", "The alarm with the ARN %s does not exist.", arn)
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
-	for _, x := range fsm.Alarms.By(v, fsm.ByAccount, string(owner)) {
+	for _, x := range alarmfsm.Alarms.By(v, fsm.ByAccount, string(owner)) {
 		visit(x.ARN(s.cfg.Region), x.Tags)
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	name, ok := alarmName(c, arn)
 	if !ok {
 		return noAlarm(arn)
 	}
 	return s.steps.Change(ctx, func(d *fsm.Draft) (err error) {
-		x, ok := fsm.Alarms.Read(d, fsm.AlarmKey(account(c), name))
+		x, ok := alarmfsm.Alarms.Read(d, alarmfsm.AlarmKey(account(c), name))
 		if !ok || x.ARN(s.cfg.Region) != arn {
 			return noAlarm(arn)
 		}
 		if x.Tags, err = s.steps.Retag(x.Tags, change); err != nil {
 			return err
 		}
-		fsm.Alarms.Save(d, fsm.AlarmKey(x.Account, x.Name), x)
+		alarmfsm.Alarms.Save(d, alarmfsm.AlarmKey(x.Account, x.Name), x)
 		return nil
 	})
 }
@@ -296,7 +297,7 @@ func (s *Service) ListTagsForResource(ctx context.Context, c *principal.Caller, 
 	out := &sdk.ListTagsForResourceOutput{Tags: []types.Tag{}}
 	return out, s.steps.Read(ctx, func(v *fsm.View) error {
 		name, _ := alarmName(c, *in.ResourceARN)
-		x, ok := fsm.Alarms.Get(v, fsm.AlarmKey(account(c), name))
+		x, ok := alarmfsm.Alarms.Get(v, alarmfsm.AlarmKey(account(c), name))
 		if !ok {
 			return noAlarm(*in.ResourceARN)
 		}

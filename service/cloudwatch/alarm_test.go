@@ -21,6 +21,7 @@ import (
 	"hive/awsd/catalogue/cataloguetest"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/cloudwatch/alarmfsm"
 	"hive/service/cloudwatch/points"
 	"hive/service/iam/actions"
 )
@@ -126,7 +127,7 @@ func newRig(t *testing.T) *rig {
 	r.Service = New(Config{Env: env, Points: r.points, Actions: r.deeds})
 	door := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
-		Services: []awsd.Service{{API: cloudwatchapi.API(), Handlers: cloudwatchapi.Bind(r.Service), Access: actions.New(ec2test.Region, r.Group.View).Access("monitoring")}},
+		Services: []awsd.Service{{API: cloudwatchapi.API(), Handlers: cloudwatchapi.Bind(r.Service), Access: actions.New(ec2test.Region, r.Group.View, permissions).Access("monitoring")}},
 	})))
 	t.Cleanup(door.Close)
 	as := func(key string) *sdk.Client {
@@ -157,8 +158,8 @@ func (r *rig) wait(minutes int, value float64) {
 			r.T.Fatal(err)
 		}
 		r.now = r.now.Add(time.Minute)
-		r.NoError(r.evaluateAll(r.T.Context(), map[fsm.AlarmID]int64{}))
-		r.NoError(r.evaluateAll(r.T.Context(), map[fsm.AlarmID]int64{})) // does the actions of the first look
+		r.NoError(r.evaluateAll(r.T.Context(), map[alarmfsm.AlarmID]int64{}))
+		r.NoError(r.evaluateAll(r.T.Context(), map[alarmfsm.AlarmID]int64{})) // does the actions of the first look
 	}
 }
 
@@ -245,7 +246,7 @@ func TestAnAlarmCanBeSetTaggedSilencedAndDeleted(t *testing.T) {
 		if _, err := r.alice.SetAlarmState(ctx, &sdk.SetAlarmStateInput{AlarmName: in.AlarmName, StateValue: state, StateReason: aws.String("test")}); err != nil {
 			t.Fatal(err)
 		}
-		r.NoError(r.evaluateAll(ctx, map[fsm.AlarmID]int64{}))
+		r.NoError(r.evaluateAll(ctx, map[alarmfsm.AlarmID]int64{}))
 	}
 	set(types.StateValueAlarm)
 	if got := fmt.Sprint(r.deeds.done); got != "[stop i-1]" {

@@ -12,7 +12,9 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/service"
+	"hive/service/cloudwatch/alarmfsm"
 	"hive/service/cloudwatch/points"
 )
 
@@ -39,6 +41,14 @@ type Service struct {
 // New returns a Service.
 func New(cfg Config) *Service {
 	return &Service{cfg, operation.NewSteps(cfg.Control, cloudwatchapi.API().Service, refusals)}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition(sizes BucketSizes) service.Definition {
+	return service.Definition{
+		API: cloudwatchapi.API(), Handlers: cloudwatchapi.Bind(s), State: alarmfsm.Module, Permissions: permissions,
+		Tags: service.TagSources{"cloudwatch": s}, Controllers: []reconcile.Loop{s.Controller(), s.BucketController(sizes)},
+	}
 }
 
 var refusals = operation.Refusals{

@@ -14,6 +14,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // DescribeAlarms describes the account's alarms, in order of name.
@@ -32,22 +33,22 @@ func (s *Service) DescribeAlarms(ctx context.Context, c *principal.Caller, in *s
 		return nil, err
 	}
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
-		var rows []fsm.Alarm
+		var rows []alarmfsm.Alarm
 		var shown []types.MetricAlarm
-		for _, x := range fsm.Alarms.Scan(v, fsm.AlarmKey(account(c), aws.ToString(in.AlarmNamePrefix))) {
+		for _, x := range alarmfsm.Alarms.Scan(v, alarmfsm.AlarmKey(account(c), aws.ToString(in.AlarmNamePrefix))) {
 			if len(in.AlarmNames) > 0 && !slices.Contains(in.AlarmNames, x.Name) || in.StateValue != "" && string(in.StateValue) != x.State {
 				continue
 			}
 			rows = append(rows, x)
 		}
 		if in.ActionPrefix != nil {
-			rows = slices.DeleteFunc(rows, func(x fsm.Alarm) bool {
+			rows = slices.DeleteFunc(rows, func(x alarmfsm.Alarm) bool {
 				d, err := definitionOf(x)
 				all := slices.Concat(d.AlarmActions, d.OKActions, d.InsufficientDataActions)
 				return err != nil || !slices.ContainsFunc(all, func(a string) bool { return strings.HasPrefix(a, *in.ActionPrefix) })
 			})
 		}
-		rows, out.NextToken = operation.Cut(page, rows, func(x fsm.Alarm) string { return x.Name })
+		rows, out.NextToken = operation.Cut(page, rows, func(x alarmfsm.Alarm) string { return x.Name })
 		for _, x := range rows {
 			a, err := s.alarmOut(x)
 			if err != nil {
@@ -61,7 +62,7 @@ func (s *Service) DescribeAlarms(ctx context.Context, c *principal.Caller, in *s
 	return out, err
 }
 
-func (s *Service) alarmOut(x fsm.Alarm) (types.MetricAlarm, error) {
+func (s *Service) alarmOut(x alarmfsm.Alarm) (types.MetricAlarm, error) {
 	d, err := definitionOf(x)
 	return types.MetricAlarm{
 		AlarmName: &x.Name, AlarmArn: aws.String(x.ARN(s.cfg.Region)), ActionsEnabled: aws.Bool(!x.Quiet), AlarmConfigurationUpdatedTimestamp: operation.Time(x.Defined),
@@ -85,7 +86,7 @@ func (s *Service) DescribeAlarmsForMetric(ctx context.Context, c *principal.Call
 	out := &sdk.DescribeAlarmsForMetricOutput{MetricAlarms: []types.MetricAlarm{}}
 	return out, s.steps.Read(ctx, func(v *fsm.View) error {
 		out.MetricAlarms = out.MetricAlarms[:0]
-		for _, x := range fsm.Alarms.Scan(v, fsm.AlarmKey(account(c), "")) {
+		for _, x := range alarmfsm.Alarms.Scan(v, alarmfsm.AlarmKey(account(c), "")) {
 			a, err := s.alarmOut(x)
 			if err != nil {
 				return err
@@ -104,7 +105,7 @@ func (s *Service) DescribeAlarmsForMetric(ctx context.Context, c *principal.Call
 
 // event is an item of a history with the name of its alarm.
 type event struct {
-	fsm.AlarmEvent
+	alarmfsm.AlarmEvent
 	name, key string
 }
 
@@ -120,11 +121,11 @@ func (s *Service) DescribeAlarmHistory(ctx context.Context, c *principal.Caller,
 	var rows []event
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		rows = nil
-		for _, x := range fsm.Alarms.Scan(v, fsm.AlarmKey(account(c), "")) {
+		for _, x := range alarmfsm.Alarms.Scan(v, alarmfsm.AlarmKey(account(c), "")) {
 			if in.AlarmName != nil && *in.AlarmName != x.Name {
 				continue
 			}
-			for _, e := range fsm.HistoryOf(v, x.ID) {
+			for _, e := range alarmfsm.HistoryOf(v, x.ID) {
 				if at := time.UnixMilli(e.Time); in.HistoryItemType != "" && string(in.HistoryItemType) != e.Kind || in.StartDate != nil && at.Before(*in.StartDate) || in.EndDate != nil && at.After(*in.EndDate) {
 					continue
 				}
@@ -148,7 +149,7 @@ func (s *Service) DescribeAlarmHistory(ctx context.Context, c *principal.Caller,
 }
 
 // historyKey orders items by time, and tells those of the same time apart.
-func historyKey(e fsm.AlarmEvent, name string, ascending bool) string {
+func historyKey(e alarmfsm.AlarmEvent, name string, ascending bool) string {
 	at := e.Time
 	if !ascending {
 		at = 1<<62 - at

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
 
 	"hive/fsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // verdict is a state with its reason.
@@ -160,14 +161,14 @@ func reasonData(d *definition, recent []sample, end, period int64) string {
 }
 
 // turn gives an alarm a state in a decision. The actions of a new state are owed from then on.
-func (s *Service) turn(d *fsm.Draft, x fsm.Alarm, v verdict) error {
+func (s *Service) turn(d *fsm.Draft, x alarmfsm.Alarm, v verdict) error {
 	now := s.cfg.Clock().UnixMilli()
 	if v.state == x.State {
 		if x.Reason == v.reason {
 			return nil
 		}
 		x.Reason, x.ReasonData, x.Judged = v.reason, v.data, now
-		fsm.Alarms.Save(d, fsm.AlarmKey(x.Account, x.Name), x)
+		alarmfsm.Alarms.Save(d, alarmfsm.AlarmKey(x.Account, x.Name), x)
 		return nil
 	}
 	def, err := definitionOf(x)
@@ -185,7 +186,7 @@ func (s *Service) turn(d *fsm.Draft, x fsm.Alarm, v verdict) error {
 	if !x.Quiet {
 		x.Owed = slices.Clone(map[string][]string{stateOK: def.OKActions, stateAlarm: def.AlarmActions, stateUnknown: def.InsufficientDataActions}[v.state])
 	}
-	x.Log(d, fsm.AlarmEvent{Time: now, Kind: string(types.HistoryItemTypeStateUpdate), Summary: summary, Data: string(data)})
-	fsm.Alarms.Save(d, fsm.AlarmKey(x.Account, x.Name), x)
+	x.Log(d, alarmfsm.AlarmEvent{Time: now, Kind: string(types.HistoryItemTypeStateUpdate), Summary: summary, Data: string(data)})
+	alarmfsm.Alarms.Save(d, alarmfsm.AlarmKey(x.Account, x.Name), x)
 	return nil
 }

@@ -18,8 +18,8 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
-	"hive/fsm"
 	"hive/service"
+	"hive/service/cloudwatch/alarmfsm"
 	"hive/service/cloudwatch/points"
 )
 
@@ -221,7 +221,7 @@ func FuzzAlarm(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		v, err := e.verdict(t.Context(), fsm.Alarm{Account: "1", Definition: stored})
+		v, err := e.verdict(t.Context(), alarmfsm.Alarm{Account: "1", Definition: stored})
 		if err != nil || v.state != "" && v.reason == "" {
 			t.Error(v, err)
 		}

@@ -17,6 +17,7 @@ import (
 	"hive/internal/reconcile"
 	"hive/internal/supervise"
 	"hive/service"
+	"hive/service/cloudwatch/alarmfsm"
 	"hive/service/cloudwatch/points"
 )
 
@@ -25,17 +26,17 @@ const accountShare = service.ResyncInterval
 
 // Controller returns the loop that evaluates each alarm once a minute and executes its actions.
 func (s *Service) Controller() reconcile.Loop {
-	evaluated := map[fsm.AlarmID]int64{} // the minute of an alarm's last evaluation, plus its revision
-	loop := s.cfg.Controller("alarms", func(ctx context.Context) error { return s.evaluateAll(ctx, evaluated) }, fsm.Alarms)
+	evaluated := map[alarmfsm.AlarmID]int64{} // the minute of an alarm's last evaluation, plus its revision
+	loop := s.cfg.Controller("alarms", func(ctx context.Context) error { return s.evaluateAll(ctx, evaluated) }, alarmfsm.Alarms)
 	loop.Reset = func() { clear(evaluated) }
 	return loop
 }
 
 // evaluateAll evaluates the alarms for which a period has ended, or whose definition is new.
-func (s *Service) evaluateAll(ctx context.Context, judged map[fsm.AlarmID]int64) error {
-	var all []fsm.Alarm
+func (s *Service) evaluateAll(ctx context.Context, judged map[alarmfsm.AlarmID]int64) error {
+	var all []alarmfsm.Alarm
 	err := s.cfg.Control.View(func(v *fsm.View) error {
-		for _, x := range fsm.Alarms.Scan(v, "") {
+		for _, x := range alarmfsm.Alarms.Scan(v, "") {
 			all = append(all, x)
 		}
 		return nil
@@ -44,7 +45,7 @@ func (s *Service) evaluateAll(ctx context.Context, judged map[fsm.AlarmID]int64)
 		return err
 	}
 	// Those that have waited longest come first, so that an account over its share still has all alarms evaluated.
-	slices.SortStableFunc(all, func(a, b fsm.Alarm) int {
+	slices.SortStableFunc(all, func(a, b alarmfsm.Alarm) int {
 		return cmp.Compare(judged[a.ID]-a.Defined, judged[b.ID]-b.Defined)
 	})
 	spent := map[fsm.AccountID]time.Duration{}
@@ -56,7 +57,7 @@ func (s *Service) evaluateAll(ctx context.Context, judged map[fsm.AlarmID]int64)
 			continue
 		}
 		started := s.cfg.Clock()
-		current := fsm.Alarms.Revision(s.cfg.Control, fsm.AlarmKey(x.Account, x.Name))
+		current := alarmfsm.Alarms.Revision(s.cfg.Control, alarmfsm.AlarmKey(x.Account, x.Name))
 		supervise.Do(ctx, supervise.Record("alarm", x.ARN(s.cfg.Region), x.Rev, current), func() {
 			s.handleAlarm(ctx, x, judged)
 		})
@@ -66,7 +67,7 @@ func (s *Service) evaluateAll(ctx context.Context, judged map[fsm.AlarmID]int64)
 }
 
 // handleAlarm executes an alarm's pending actions, and evaluates it if that is due.
-func (s *Service) handleAlarm(ctx context.Context, x fsm.Alarm, judged map[fsm.AlarmID]int64) {
+func (s *Service) handleAlarm(ctx context.Context, x alarmfsm.Alarm, judged map[alarmfsm.AlarmID]int64) {
 	if len(x.Owed) > 0 {
 		s.settle(ctx, x)
 	}
@@ -83,13 +84,13 @@ func (s *Service) handleAlarm(ctx context.Context, x fsm.Alarm, judged map[fsm.A
 	judged[x.ID] = round
 }
 
-func (s *Service) evaluateAlarm(ctx context.Context, x fsm.Alarm) error {
+func (s *Service) evaluateAlarm(ctx context.Context, x alarmfsm.Alarm) error {
 	v, err := s.verdict(ctx, x)
 	if err != nil || v.state == "" || v.state == x.State && !changesFailure(x.Reason, v.reason) {
 		return err
 	}
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
-		now, ok := fsm.Alarms.Read(d, fsm.AlarmKey(x.Account, x.Name))
+		now, ok := alarmfsm.Alarms.Read(d, alarmfsm.AlarmKey(x.Account, x.Name))
 		if !ok || now.ID != x.ID || now.Defined != x.Defined {
 			return nil // it was changed meanwhile, and is evaluated again
 		}
@@ -106,7 +107,7 @@ func changesFailure(old, reason string) bool {
 }
 
 // verdict reads what an alarm is about, and decides.
-func (s *Service) verdict(ctx context.Context, x fsm.Alarm) (verdict, error) {
+func (s *Service) verdict(ctx context.Context, x alarmfsm.Alarm) (verdict, error) {
 	d, err := definitionOf(x)
 	if err != nil {
 		return verdict{}, err

@@ -15,6 +15,7 @@ import (
 	"hive/ec2/ec2test"
 	"hive/fsm"
 	"hive/internal/supervise"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 func TestABrokenAlarmAffectsNoOther(t *testing.T) {
@@ -42,18 +43,18 @@ func TestABrokenAlarmAffectsNoOther(t *testing.T) {
 	// No request can store these: a lacks its threshold, which panics, and b has an unknown function.
 	for name, word := range map[string]string{"a": `"Threshold`, "b": "TIME_SERIES"} {
 		r.write(func(d *fsm.Draft) {
-			key := fsm.AlarmKey(ec2test.AliceID, name)
-			x, _ := fsm.Alarms.Read(d, key)
+			key := alarmfsm.AlarmKey(ec2test.AliceID, name)
+			x, _ := alarmfsm.Alarms.Read(d, key)
 			x.State, x.Definition = stateOK, bytes.Replace(x.Definition, []byte(word), []byte(word+"X"), 1)
-			fsm.Alarms.Save(d, key, x)
+			alarmfsm.Alarms.Save(d, key, x)
 		})
 	}
 	check := func(quarantined int, want ...string) {
 		t.Helper()
-		r.NoError(r.evaluateAll(ctx, map[fsm.AlarmID]int64{}))
+		r.NoError(r.evaluateAll(ctx, map[alarmfsm.AlarmID]int64{}))
 		var got []string
 		r.View(func(v *fsm.View) {
-			for _, x := range fsm.Alarms.Scan(v, "") {
+			for _, x := range alarmfsm.Alarms.Scan(v, "") {
 				got = append(got, x.State)
 			}
 		})
@@ -65,15 +66,15 @@ func TestABrokenAlarmAffectsNoOther(t *testing.T) {
 	if err := put("a", good); err != nil {
 		t.Fatal(err)
 	}
-	key := fsm.AlarmKey(ec2test.AliceID, "b")
+	key := alarmfsm.AlarmKey(ec2test.AliceID, "b")
 	r.write(func(d *fsm.Draft) {
-		x, _ := fsm.Alarms.Read(d, key)
+		x, _ := alarmfsm.Alarms.Read(d, key)
 		x.Reason = "Unchecked: Initial alarm creation"
-		fsm.Alarms.Save(d, key, x)
+		alarmfsm.Alarms.Save(d, key, x)
 	})
 	check(0, stateAlarm, stateUnknown, stateAlarm)
 	r.View(func(v *fsm.View) {
-		if x, _ := fsm.Alarms.Get(v, key); !strings.Contains(x.Reason, "TIME_SERIESX is not supported") {
+		if x, _ := alarmfsm.Alarms.Get(v, key); !strings.Contains(x.Reason, "TIME_SERIESX is not supported") {
 			t.Errorf("the reason is %q", x.Reason)
 		}
 	})

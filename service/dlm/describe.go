@@ -11,10 +11,11 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/dlm/dlmfsm"
 )
 
 // state returns the state of a policy, and the message about it.
-func state(x *fsm.SnapshotPolicy) (types.GettablePolicyStateValues, string) {
+func state(x *dlmfsm.SnapshotPolicy) (types.GettablePolicyStateValues, string) {
 	switch {
 	case !x.Enabled:
 		return types.GettablePolicyStateValuesDisabled, string(types.GettablePolicyStateValuesDisabled)
@@ -42,7 +43,7 @@ func (s *Service) GetLifecyclePolicy(ctx context.Context, c *principal.Caller, i
 }
 
 // own reads an account's policy.
-func (s *Service) own(ctx context.Context, c *principal.Caller, id string) (x fsm.SnapshotPolicy, err error) {
+func (s *Service) own(ctx context.Context, c *principal.Caller, id string) (x dlmfsm.SnapshotPolicy, err error) {
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		x, err = policy(fsm.NewDraft(v), c, id)
 		return err
@@ -59,7 +60,7 @@ func (s *Service) GetLifecyclePolicies(ctx context.Context, c *principal.Caller,
 				return err
 			}
 		}
-		for _, x := range fsm.SnapshotPolicies.By(v, fsm.ByAccount, c.Account) {
+		for _, x := range dlmfsm.SnapshotPolicies.By(v, fsm.ByAccount, c.Account) {
 			d, err := detailsOf(&x)
 			if err != nil {
 				return err
@@ -76,7 +77,7 @@ func (s *Service) GetLifecyclePolicies(ctx context.Context, c *principal.Caller,
 }
 
 // matches tells whether a listing includes a policy.
-func matches(in *sdk.GetLifecyclePoliciesInput, x *fsm.SnapshotPolicy, d *types.PolicyDetails) bool {
+func matches(in *sdk.GetLifecyclePoliciesInput, x *dlmfsm.SnapshotPolicy, d *types.PolicyDetails) bool {
 	is, _ := state(x)
 	resources := append(slices.Clone(d.ResourceTypes), d.ResourceType)
 	var added []types.Tag

@@ -12,6 +12,7 @@ import (
 	"hive/awsd/api/dlmapi"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/dlm/dlmfsm"
 )
 
 // Values of ResourceTypes.
@@ -194,7 +195,7 @@ func checkVariables(tags []types.Tag) error {
 }
 
 // detailsOf returns what a policy does.
-func detailsOf(x *fsm.SnapshotPolicy) (*types.PolicyDetails, error) {
+func detailsOf(x *dlmfsm.SnapshotPolicy) (*types.PolicyDetails, error) {
 	d := &types.PolicyDetails{}
 	if err := json.Unmarshal(x.Details, d); err != nil {
 		return nil, fmt.Errorf("details of the lifecycle policy %s: %w", x.ID, err)

@@ -13,7 +13,9 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/service"
+	"hive/service/dlm/dlmfsm"
 )
 
 // Principal is the service in the trust policies of roles.
@@ -44,6 +46,14 @@ type Service struct {
 // New returns a Service.
 func New(cfg Config) *Service {
 	return &Service{cfg, operation.NewSteps(cfg.Control, dlmapi.API().Service, refusals)}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: dlmapi.API(), Handlers: dlmapi.Bind(s), State: dlmfsm.Module, Permissions: permissions,
+		Tags: service.TagSources{"dlm": s}, Controllers: []reconcile.Loop{s.Controller()},
+	}
 }
 
 var refusals = operation.Refusals{

@@ -12,10 +12,11 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/dlm/dlmfsm"
 )
 
 // sweep does what the rules of a schedule ask for as its snapshots grow older.
-func (s *Service) sweep(ctx context.Context, x *fsm.SnapshotPolicy, at int) error {
+func (s *Service) sweep(ctx context.Context, x *dlmfsm.SnapshotPolicy, at int) error {
 	e, err := s.begin(ctx, *x, at)
 	if err != nil {
 		return err

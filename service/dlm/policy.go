@@ -18,11 +18,12 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/dlm/dlmfsm"
 )
 
 // policy returns an account's policy.
-func policy(d *fsm.Draft, c *principal.Caller, id string) (fsm.SnapshotPolicy, error) {
-	x, ok := fsm.SnapshotPolicies.Read(d, fsm.SnapshotPolicyID(id))
+func policy(d *fsm.Draft, c *principal.Caller, id string) (dlmfsm.SnapshotPolicy, error) {
+	x, ok := dlmfsm.SnapshotPolicies.Read(d, dlmfsm.SnapshotPolicyID(id))
 	if !ok || x.Account != account(c) {
 		return x, notFound(id)
 	}
@@ -59,8 +60,8 @@ func (s *Service) CreateLifecyclePolicy(ctx context.Context, c *principal.Caller
 		return nil, fmt.Errorf("generate an ID: %w", err)
 	}
 	now := s.cfg.Clock()
-	x := fsm.SnapshotPolicy{
-		ID: fsm.SnapshotPolicyID("policy-0" + hex.EncodeToString(b[:])), Account: account(c), Description: *in.Description, Role: *in.ExecutionRoleArn,
+	x := dlmfsm.SnapshotPolicy{
+		ID: dlmfsm.SnapshotPolicyID("policy-0" + hex.EncodeToString(b[:])), Account: account(c), Description: *in.Description, Role: *in.ExecutionRoleArn,
 		Enabled: in.State == types.SettablePolicyStateValuesEnabled, Created: now.UnixMilli(), Modified: now.UnixMilli(), Tags: tags, Default: string(in.DefaultPolicy),
 	}
 	if err := s.define(&x, details); err != nil {
@@ -68,13 +69,13 @@ func (s *Service) CreateLifecyclePolicy(ctx context.Context, c *principal.Caller
 	}
 	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if x.Default != "" {
-			for _, o := range fsm.SnapshotPolicies.ReadBy(d, fsm.ByAccount, c.Account) {
+			for _, o := range dlmfsm.SnapshotPolicies.ReadBy(d, fsm.ByAccount, c.Account) {
 				if o.Default == x.Default {
 					return invalid("The account already has a default policy for the resource type %s: %s.", o.Default, o.ID)
 				}
 			}
 		}
-		fsm.SnapshotPolicies.Save(d, x.ID, x)
+		dlmfsm.SnapshotPolicies.Save(d, x.ID, x)
 		return checkZones(d.View(), details)
 	})
 	if err != nil {
@@ -99,7 +100,7 @@ func newDetails(in *sdk.CreateLifecyclePolicyInput) (*types.PolicyDetails, error
 }
 
 // define gives a policy new details. A schedule whose times stay the same keeps its next run, so that none is lost.
-func (s *Service) define(x *fsm.SnapshotPolicy, d *types.PolicyDetails) error {
+func (s *Service) define(x *dlmfsm.SnapshotPolicy, d *types.PolicyDetails) error {
 	var old []types.Schedule
 	if x.Details != nil {
 		before, err := detailsOf(x)
@@ -109,7 +110,7 @@ func (s *Service) define(x *fsm.SnapshotPolicy, d *types.PolicyDetails) error {
 		old = schedules(before)
 	}
 	all := schedules(d)
-	runs := make([]fsm.PolicyRun, len(all))
+	runs := make([]dlmfsm.PolicyRun, len(all))
 	for i, n := range all {
 		at := slices.IndexFunc(old, func(o types.Schedule) bool {
 			return *o.Name == *n.Name && reflect.DeepEqual(o.CreateRule, n.CreateRule)
@@ -156,14 +157,14 @@ func (s *Service) UpdateLifecyclePolicy(ctx context.Context, c *principal.Caller
 			x.Role = *in.ExecutionRoleArn
 		}
 		x.Modified = s.cfg.Clock().UnixMilli()
-		fsm.SnapshotPolicies.Save(d, x.ID, x)
+		dlmfsm.SnapshotPolicies.Save(d, x.ID, x)
 		return nil
 	})
 	return &sdk.UpdateLifecyclePolicyOutput{}, err
 }
 
 // redefine gives a policy the details of a request, if it has any. A default policy keeps those that are not given.
-func (s *Service) redefine(v *fsm.View, x *fsm.SnapshotPolicy, in *sdk.UpdateLifecyclePolicyInput) error {
+func (s *Service) redefine(v *fsm.View, x *dlmfsm.SnapshotPolicy, in *sdk.UpdateLifecyclePolicyInput) error {
 	members := simple{in.CreateInterval, in.RetainInterval, in.CopyTags, in.ExtendDeletion, in.CrossRegionCopyTargets, in.Exclusions}
 	switch {
 	case in.PolicyDetails == nil && !members.given():
@@ -194,7 +195,7 @@ func (s *Service) redefine(v *fsm.View, x *fsm.SnapshotPolicy, in *sdk.UpdateLif
 }
 
 // enable switches a policy on or off. What it has missed while it was off is not made up for.
-func (s *Service) enable(x *fsm.SnapshotPolicy, on bool) error {
+func (s *Service) enable(x *dlmfsm.SnapshotPolicy, on bool) error {
 	x.Failure = ""
 	if on && !x.Enabled {
 		d, err := detailsOf(x)
@@ -202,7 +203,7 @@ func (s *Service) enable(x *fsm.SnapshotPolicy, on bool) error {
 			return err
 		}
 		for i, n := range schedules(d) {
-			x.Runs[i] = fsm.PolicyRun{Due: due(n.CreateRule, s.cfg.Clock())}
+			x.Runs[i] = dlmfsm.PolicyRun{Due: due(n.CreateRule, s.cfg.Clock())}
 		}
 	}
 	x.Enabled = on
@@ -222,7 +223,7 @@ func (s *Service) DeleteLifecyclePolicy(ctx context.Context, c *principal.Caller
 	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := policy(d, c, *in.PolicyId)
 		if err == nil {
-			fsm.SnapshotPolicies.Remove(d, x.ID)
+			dlmfsm.SnapshotPolicies.Remove(d, x.ID)
 		}
 		return err
 	})

@@ -5,10 +5,11 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/service/dlm/dlmfsm"
 )
 
 // reschedule repairs a schedule that last ran under a clock that was ahead. It would otherwise pause until that date.
-func (s *Service) reschedule(ctx context.Context, x *fsm.SnapshotPolicy, at int) error {
+func (s *Service) reschedule(ctx context.Context, x *dlmfsm.SnapshotPolicy, at int) error {
 	details, err := detailsOf(x)
 	if err != nil {
 		return err
@@ -19,9 +20,9 @@ func (s *Service) reschedule(ctx context.Context, x *fsm.SnapshotPolicy, at int)
 		return nil
 	}
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
-		if current, ok := fsm.SnapshotPolicies.Read(d, x.ID); ok && current.Rev == x.Rev {
-			current.Runs[at] = fsm.PolicyRun{Due: due(rule, now)}
-			fsm.SnapshotPolicies.Save(d, x.ID, current)
+		if current, ok := dlmfsm.SnapshotPolicies.Read(d, x.ID); ok && current.Rev == x.Rev {
+			current.Runs[at] = dlmfsm.PolicyRun{Due: due(rule, now)}
+			dlmfsm.SnapshotPolicies.Save(d, x.ID, current)
 		}
 		return nil
 	})

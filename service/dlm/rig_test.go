@@ -55,7 +55,7 @@ func newRig(t *testing.T) *rig {
 	r.Serve(r.ec2)
 	r.service = r.newService(log)
 	door := awsd.New(awsd.Config{Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{}, Services: []awsd.Service{
-		{API: dlmapi.API(), Handlers: dlmapi.Bind(r.service), Access: actions.New(ec2test.Region, r.Group.View).Access("dlm")},
+		{API: dlmapi.API(), Handlers: dlmapi.Bind(r.service), Access: actions.New(ec2test.Region, r.Group.View, permissions).Access("dlm")},
 	}})
 	srv := httptest.NewServer(cataloguetest.Watch(t, door))
 	t.Cleanup(srv.Close)

@@ -16,6 +16,7 @@ import (
 	"hive/fsm"
 	"hive/internal/reconcile"
 	"hive/internal/supervise"
+	"hive/service/dlm/dlmfsm"
 )
 
 const (
@@ -37,14 +38,14 @@ var errFollows = errors.New("another node leads the control group now")
 func (s *Service) Controller() reconcile.Loop {
 	var swept time.Time
 	pass := func(ctx context.Context) error { return s.reconcileAll(ctx, &swept) }
-	return s.cfg.Controller("dlm", pass, fsm.SnapshotPolicies)
+	return s.cfg.Controller("dlm", pass, dlmfsm.SnapshotPolicies)
 }
 
 // reconcileAll runs the schedules that are due. swept is when the snapshots were last looked at.
 func (s *Service) reconcileAll(ctx context.Context, swept *time.Time) error {
-	var all []fsm.SnapshotPolicy
+	var all []dlmfsm.SnapshotPolicy
 	err := s.cfg.Control.View(func(v *fsm.View) error {
-		for _, x := range fsm.SnapshotPolicies.Scan(v, "") {
+		for _, x := range dlmfsm.SnapshotPolicies.Scan(v, "") {
 			if a, ok := fsm.AccountOf(v, x.Account); ok && !a.Suspended && x.Enabled {
 				all = append(all, x)
 			}
@@ -60,7 +61,7 @@ func (s *Service) reconcileAll(ctx context.Context, swept *time.Time) error {
 		*swept = now
 	}
 	for _, x := range all {
-		current := fsm.SnapshotPolicies.Revision(s.cfg.Control, x.ID)
+		current := dlmfsm.SnapshotPolicies.Revision(s.cfg.Control, x.ID)
 		policy := supervise.Record("lifecycle policy", x.ID, x.Rev, current)
 		for i, run := range x.Runs {
 			var err error
@@ -83,7 +84,7 @@ func (s *Service) reconcileAll(ctx context.Context, swept *time.Time) error {
 // execution is one schedule of a policy, as it is carried out.
 type execution struct {
 	*Service
-	fsm.SnapshotPolicy
+	dlmfsm.SnapshotPolicy
 	schedule types.Schedule
 	details  *types.PolicyDetails
 	at       int // of the schedule
@@ -92,7 +93,7 @@ type execution struct {
 }
 
 // begin prepares a schedule. The error is a refusal if the policy's role cannot be assumed.
-func (s *Service) begin(ctx context.Context, x fsm.SnapshotPolicy, at int) (*execution, error) {
+func (s *Service) begin(ctx context.Context, x dlmfsm.SnapshotPolicy, at int) (*execution, error) {
 	d, err := detailsOf(&x)
 	if err != nil {
 		return nil, err
@@ -105,10 +106,10 @@ func (s *Service) begin(ctx context.Context, x fsm.SnapshotPolicy, at int) (*exe
 
 // run carries out a schedule that is due, and records that it has. A leader that takes over finds it due still and repeats it, which takes no
 // snapshot twice.
-func (s *Service) run(ctx context.Context, id fsm.SnapshotPolicyID, at int) error {
-	var x fsm.SnapshotPolicy
+func (s *Service) run(ctx context.Context, id dlmfsm.SnapshotPolicyID, at int) error {
+	var x dlmfsm.SnapshotPolicy
 	err := s.steps.Read(ctx, func(v *fsm.View) error { // a new leader may have an old state yet
-		x, _ = fsm.SnapshotPolicies.Get(v, id)
+		x, _ = dlmfsm.SnapshotPolicies.Get(v, id)
 		return nil
 	})
 	if err != nil || !x.Enabled || at >= len(x.Runs) || x.Runs[at].Due == 0 || x.Runs[at].Due > s.cfg.Clock().UnixMilli() {
@@ -135,7 +136,7 @@ func (e *execution) finish(ctx context.Context, failed error) error {
 		e.cfg.Log.WarnContext(ctx, "lifecycle policy run failed", "policy", e.ID, "schedule", *e.schedule.Name, "account", e.Account, "err", failed)
 	}
 	return e.steps.Change(ctx, func(d *fsm.Draft) error {
-		x, ok := fsm.SnapshotPolicies.Read(d, e.ID)
+		x, ok := dlmfsm.SnapshotPolicies.Read(d, e.ID)
 		if !ok || string(x.Details) != string(e.Details) || x.Runs[e.at] != e.Runs[e.at] {
 			return nil // it was changed meanwhile
 		}
@@ -145,10 +146,10 @@ func (e *execution) finish(ctx context.Context, failed error) error {
 			run.Retry = e.cfg.Clock().Add(retryEvery).UnixMilli()
 		} else {
 			done := max(run.Due, e.cfg.Clock().UnixMilli()) // what was missed until now is not made up for
-			*run = fsm.PolicyRun{Due: due(e.schedule.CreateRule, time.UnixMilli(done))}
+			*run = dlmfsm.PolicyRun{Due: due(e.schedule.CreateRule, time.UnixMilli(done))}
 			x.Failure = message
 		}
-		fsm.SnapshotPolicies.Save(d, x.ID, x)
+		dlmfsm.SnapshotPolicies.Save(d, x.ID, x)
 		return nil
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/dlm/dlmfsm"
 )
 
 func adding(tags map[string]string) operation.TagChange {
@@ -27,20 +28,20 @@ func tagsOut(tags []fsm.Tag) map[string]string {
 // named returns the id in a policy's ARN. An ARN of another region or account leads to no policy.
 func (s *Service) named(c *principal.Caller, arn string) string {
 	id := arn[strings.LastIndexByte(arn, '/')+1:]
-	if x := (fsm.SnapshotPolicy{ID: fsm.SnapshotPolicyID(id), Account: account(c)}); x.ARN(s.cfg.Region) != arn {
+	if x := (dlmfsm.SnapshotPolicy{ID: dlmfsm.SnapshotPolicyID(id), Account: account(c)}); x.ARN(s.cfg.Region) != arn {
 		return arn
 	}
 	return id
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
-	for _, x := range fsm.SnapshotPolicies.By(v, fsm.ByAccount, string(owner)) {
+	for _, x := range dlmfsm.SnapshotPolicies.By(v, fsm.ByAccount, string(owner)) {
 		visit(x.ARN(s.cfg.Region), x.Tags)
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	in := &sdk.TagResourceInput{ResourceArn: &arn, Tags: tagsOut(change.Add)}
 	if err := change.Validate(dlmapi.API(), "TagResource", in); err != nil {
@@ -54,7 +55,7 @@ func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, ch
 		if x.Tags, err = s.steps.Retag(x.Tags, change); err != nil {
 			return err
 		}
-		fsm.SnapshotPolicies.Save(d, x.ID, x)
+		dlmfsm.SnapshotPolicies.Save(d, x.ID, x)
 		return nil
 	})
 }

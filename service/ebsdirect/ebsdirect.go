@@ -21,11 +21,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ebs/types"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/awsd/api/ebsapi"
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/ec2/base"
 	"hive/fsm"
+	"hive/service"
 )
 
 // BlockSize is the size in bytes of the blocks that the EBS direct APIs carry.
@@ -63,6 +65,11 @@ type Service struct {
 // New returns a Service. It shares EC2's core, because its snapshots are EC2's resources.
 func New(core *base.Core, snapshots Snapshots, blocks Blocks) *Service {
 	return &Service{core, snapshots, blocks}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{API: ebsapi.API(), Handlers: ebsapi.Bind(s)}
 }
 
 // Reasons of a ValidationException.

@@ -15,6 +15,7 @@ import (
 
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/internal/budget"
 )
 
 // AWS's limits of a rule.
@@ -158,10 +159,15 @@ func checkRegex(expr string, maxLength int) error {
 	if err != nil {
 		return invalid("The regular expression '%s' is not valid: %v", expr, err)
 	}
-	if program, err := syntax.Compile(parsed.Simplify()); err != nil || len(program.Inst) > maxRegexSize {
+	if budget.SizeOf(parsed) > 8*maxRegexSize || !fitsProxy(parsed) { // the estimate comes first, because compiling costs
 		return invalid("The regular expression '%s' is too complex. Use smaller repetition counts.", expr)
 	}
 	return nil
+}
+
+func fitsProxy(re *syntax.Regexp) bool {
+	program, err := syntax.Compile(re.Simplify())
+	return err == nil && len(program.Inst) <= maxRegexSize
 }
 
 func conditionOut(c fsm.RuleCondition) types.RuleCondition {

@@ -14,6 +14,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/service"
 	"hive/service/elb/telemetry"
 )
@@ -41,6 +42,14 @@ type Service struct {
 // New returns a Service.
 func New(cfg Config) *Service {
 	return &Service{cfg, operation.NewSteps(cfg.Control, elbapi.API().Service, refusals)}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: elbapi.API(), Handlers: elbapi.Bind(s), Permissions: permissions,
+		Tags: service.TagSources{"elasticloadbalancing": s}, Controllers: []reconcile.Loop{s.Controller()},
+	}
 }
 
 var errTooManyBalancers = bad("TooManyLoadBalancers",

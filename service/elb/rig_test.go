@@ -74,7 +74,7 @@ func newRigBeforeUpgrade(t *testing.T) *rig {
 	r.elb = New(Config{Env: r.Env(), Network: compute, PutLog: r.putLog, S3: objects})
 	r.Serve(compute)
 	door := awsd.New(awsd.Config{Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{}, Services: []awsd.Service{
-		{API: elbapi.API(), Handlers: elbapi.Bind(r.elb), Access: actions.New(ec2test.Region, r.Group.View).Access("elasticloadbalancing")},
+		{API: elbapi.API(), Handlers: elbapi.Bind(r.elb), Access: actions.New(ec2test.Region, r.Group.View, permissions).Access("elasticloadbalancing")},
 	}})
 	srv := httptest.NewServer(cataloguetest.Watch(t, door))
 	t.Cleanup(srv.Close)

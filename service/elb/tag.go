@@ -128,7 +128,7 @@ func (s *Service) DescribeTags(ctx context.Context, c *principal.Caller, in *sdk
 	})
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
 	for _, x := range fsm.LoadBalancers.By(v, fsm.ByAccount, string(owner)) {
 		visit(x.ARN(s.cfg.Region), x.Tags)
@@ -147,7 +147,7 @@ func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	in := &sdk.AddTagsInput{ResourceArns: []string{arn}, Tags: operation.Each(change.Add, tagOut)}
 	if err := change.Validate(elbapi.API(), "AddTags", in); err != nil {

@@ -139,7 +139,7 @@ func (f *feed) next(ctx context.Context, id fsm.GroupID, after uint64) (page, er
 func (f *feed) run(ctx context.Context) {
 	work, ctx := supervise.Scope(ctx)
 	defer work.Stop()
-	watched := map[fsm.GroupID]bool{}
+	watched := map[fsm.GroupID]context.CancelFunc{}
 	for ctx.Err() == nil {
 		var retry <-chan time.Time
 		changed := f.cfg.Router.Changed()
@@ -148,9 +148,16 @@ func (f *feed) run(ctx context.Context) {
 			retry = time.After(f.cfg.Timing.Retry)
 		}
 		for _, id := range ids {
-			if !watched[id] {
-				watched[id] = true
+			if watched[id] == nil {
+				ctx, stop := context.WithCancel(ctx)
+				watched[id] = stop
 				work.Go(func() { f.watch(ctx, id) })
+			}
+		}
+		for id, stop := range watched {
+			if err == nil && !slices.Contains(ids, id) { // it has retired
+				stop()
+				delete(watched, id)
 			}
 		}
 		select {

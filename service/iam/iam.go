@@ -19,6 +19,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/budget"
 	"hive/service/iam/draw"
 )
 
@@ -43,6 +44,7 @@ type Service struct {
 	mu sync.Mutex // guards cfg.Rand, which need not be safe for concurrent use
 
 	tries codeTries
+	cores budget.Pool // for simulations
 }
 
 // New returns a Service.

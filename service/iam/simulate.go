@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awsiam "github.com/aws/aws-sdk-go-v2/service/iam"
@@ -18,6 +19,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/internal/budget"
 )
 
 // simulation holds the input of a simulation.
@@ -34,6 +36,7 @@ type simulation struct {
 type sources struct {
 	docs  []*policy.Document
 	names []string
+	bytes int
 }
 
 // add parses a document. Errors: InvalidInput.
@@ -46,6 +49,7 @@ func (s *sources) add(text string, kind policy.Kind, name string) error {
 		return err
 	}
 	s.docs, s.names = append(s.docs, doc), append(s.names, name)
+	s.bytes += len(text)
 	return nil
 }
 
@@ -150,12 +154,13 @@ func (s *Service) SimulatePrincipalPolicy(ctx context.Context, c *principal.Call
 		return nil, param.InvalidInput("The parameter PolicyExclusionList is not supported. Omit it.")
 	}
 	out := &awsiam.SimulatePrincipalPolicyOutput{}
+	var sim simulation
 	err := s.read(ctx, func(v *fsm.View) error {
 		h, err := sourceIn(v, c, in.PolicySourceArn, "policySourceArn")
 		if err != nil {
 			return err
 		}
-		sim := simulation{caller: h.caller(), actions: in.ActionNames, resources: in.ResourceArns}
+		sim = simulation{caller: h.caller(), actions: in.ActionNames, resources: in.ResourceArns}
 		if sim.identity, err = h.policies(v); err != nil {
 			return err
 		}
@@ -173,17 +178,14 @@ func (s *Service) SimulatePrincipalPolicy(ctx context.Context, c *principal.Call
 			sim.context["aws:principaltag/"+strings.ToLower(t.Key)] = []string{t.Value}
 		}
 		needsCaller := in.ResourcePolicy != nil && h.entity.ID.Kind() != fsm.UserEntity
-		if err := sim.more(v, c, simulated{in.PermissionsBoundaryPolicyInputList, in.ResourcePolicy, in.ResourceOwner, in.CallerArn, in.ContextEntries, needsCaller}); err != nil {
-			return err
-		}
-		out.EvaluationResults, out.Marker, err = s.simulate(&sim, in.Marker, in.MaxItems)
-		out.IsTruncated = out.Marker != nil
-		return err
+		return sim.more(v, c, simulated{in.PermissionsBoundaryPolicyInputList, in.ResourcePolicy, in.ResourceOwner, in.CallerArn, in.ContextEntries, needsCaller})
 	})
 	if err != nil {
 		return nil, err
 	}
-	return out, nil
+	out.EvaluationResults, out.Marker, err = s.simulate(ctx, &sim, in.Marker, in.MaxItems)
+	out.IsTruncated = out.Marker != nil
+	return out, err
 }
 
 // SimulateCustomPolicy evaluates actions with the policies of the request. Errors: InvalidInput, ValidationError.
@@ -195,24 +197,22 @@ func (s *Service) SimulateCustomPolicy(ctx context.Context, c *principal.Caller,
 		return nil, param.Broken("policyInputList", "Member must not be null")
 	}
 	out := &awsiam.SimulateCustomPolicyOutput{}
+	var sim simulation
 	err := s.read(ctx, func(v *fsm.View) (err error) {
-		sim := simulation{
+		sim = simulation{
 			caller: &principal.Caller{Account: c.Account}, actions: in.ActionNames, resources: in.ResourceArns, context: map[string][]string{},
 		}
 		if err := sim.identity.given(in.PolicyInputList, "policyInputList"); err != nil {
 			return err
 		}
-		if err := sim.more(v, c, simulated{in.PermissionsBoundaryPolicyInputList, in.ResourcePolicy, in.ResourceOwner, in.CallerArn, in.ContextEntries, in.ResourcePolicy != nil}); err != nil {
-			return err
-		}
-		out.EvaluationResults, out.Marker, err = s.simulate(&sim, in.Marker, in.MaxItems)
-		out.IsTruncated = out.Marker != nil
-		return err
+		return sim.more(v, c, simulated{in.PermissionsBoundaryPolicyInputList, in.ResourcePolicy, in.ResourceOwner, in.CallerArn, in.ContextEntries, in.ResourcePolicy != nil})
 	})
 	if err != nil {
 		return nil, err
 	}
-	return out, nil
+	out.EvaluationResults, out.Marker, err = s.simulate(ctx, &sim, in.Marker, in.MaxItems)
+	out.IsTruncated = out.Marker != nil
+	return out, err
 }
 
 // simulated holds the parameters that both operations share.
@@ -310,7 +310,9 @@ func (sim *simulation) checkActions() error {
 }
 
 // simulate returns a page of the decisions on every pair of action and resource, and the marker of the next page.
-func (s *Service) simulate(sim *simulation, after *string, items *int32) ([]types.EvaluationResult, *string, error) {
+func (s *Service) simulate(
+	ctx context.Context, sim *simulation, after *string, items *int32,
+) ([]types.EvaluationResult, *string, error) {
 	p, err := newPage(after, items)
 	if err != nil {
 		return nil, nil, err
@@ -323,13 +325,38 @@ func (s *Service) simulate(sim *simulation, after *string, items *int32) ([]type
 		}
 		i = min(last, all) + 1
 	}
-	for ; i < all; i++ {
-		if len(out) == p.Max {
-			return out, operation.Token(strconv.Itoa(i - 1)), nil
+	err = s.cores.Run(ctx, simulateFor, func(m *budget.Meter) error {
+		for ; i < all && len(out) < p.Max; i++ {
+			action, resource := sim.actions[i/len(sim.resources)], sim.resources[i%len(sim.resources)]
+			if price := sim.price(action, resource); price > maxSimulationSteps {
+				return param.InvalidInput("The simulation is too large. Use fewer policies, or shorter context values.")
+			} else if !m.Spend(price) {
+				break
+			}
+			out = append(out, s.evaluate(sim, action, resource))
 		}
-		out = append(out, s.evaluate(sim, sim.actions[i/len(sim.resources)], sim.resources[i%len(sim.resources)]))
+		return nil
+	})
+	if i < all && (err == nil || errors.Is(err, budget.ErrExceeded)) {
+		return out, operation.Token(strconv.Itoa(i - 1)), nil
 	}
-	return out, nil, nil
+	return out, nil, err
+}
+
+const (
+	// simulateFor is the time after which a page ends early.
+	simulateFor = 2 * time.Second
+	// maxSimulationSteps allows for the largest policies with the longest ARN.
+	maxSimulationSteps = 1 << 29
+)
+
+// price returns the steps of one decision at worst: each pattern is tried at every position of the longest value.
+func (sim *simulation) price(action, resource string) int {
+	longest := max(len(action), len(resource))
+	for _, values := range sim.context {
+		longest = max(longest, len(strings.Join(values, " ")))
+	}
+	return (sim.identity.bytes + sim.boundary.bytes + sim.resource.bytes) * longest
 }
 
 func (s *Service) evaluate(sim *simulation, action, resource string) types.EvaluationResult {

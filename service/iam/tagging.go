@@ -10,7 +10,7 @@ import (
 	"hive/fsm"
 )
 
-// ListTagged implements tagging.Source. As in AWS, users and roles can be tagged through that API but are not listed.
+// ListTagged implements service.TagSource. As in AWS, users and roles can be tagged through that API but are not listed.
 // Source: "Services that support the Resource Groups Tagging API".
 func (s *Service) ListTagged(v *fsm.View, account fsm.AccountID, visit func(string, []fsm.Tag)) {
 	note := func(arn string, tags []fsm.Tag) bool { visit(arn, tags); return true }
@@ -28,7 +28,7 @@ func (s *Service) ListTagged(v *fsm.View, account fsm.AccountID, visit func(stri
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	if len(change.Remove) > 0 {
 		return s.untag(ctx, c, arnTags(c, arn, "UntagPolicy"), change.Remove)

@@ -41,6 +41,11 @@ func New(env service.Env) *Service {
 	return &Service{env, operation.NewSteps(env.Control, instanceconnectapi.API().Service, refusals)}
 }
 
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{API: instanceconnectapi.API(), Handlers: instanceconnectapi.Bind(s)}
+}
+
 var refusals = operation.Refusals{
 	operation.On(fsm.ErrConflict, "", protocol.Errorf(http.StatusTooManyRequests, "ThrottlingException",
 		"Other requests are changing the instance or its keys. Try again.")),

@@ -284,14 +284,14 @@ func (s *Service) changeTags(ctx context.Context, c *principal.Caller, id *strin
 	return err
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
 	for _, x := range fsm.CustomerKeys.By(v, fsm.ByAccount, string(owner)) {
 		visit(*s.keyARN(&x), x.Tags)
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	id := strings.TrimPrefix(arn, *s.arn(account(c), "key/"))
 	if strings.ContainsAny(id, ":/") { // an alias would bypass the key's policy

@@ -16,6 +16,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/service"
 )
 
@@ -41,6 +42,15 @@ func New(cfg Config) *Service {
 	return &Service{
 		cfg: cfg, steps: operation.NewSteps(cfg.Control, kmsapi.API().Service, refusals),
 		generating: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4)),
+	}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: kmsapi.API(), Handlers: kmsapi.Bind(s),
+		Tags: service.TagSources{"kms": s}, Controllers: []reconcile.Loop{s.Controller()},
+		Growth: service.NoGrowth("Encrypt", "Decrypt", "ReEncrypt", "Generate", "Derive", "Sign", "Verify", "Schedule", "EnableKey"),
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"hive/fsm"
+	"hive/service/logs/logsfsm"
 )
 
 // event is an element of a batch, which is a CBOR array in the order of time.
@@ -43,7 +44,7 @@ var (
 const keyReuse = 5 * time.Minute
 
 // encode returns the blob of a batch.
-func (s *Service) encode(ctx context.Context, x *fsm.LogGroup, stream string, events []event) (blob []byte, err error) {
+func (s *Service) encode(ctx context.Context, x *logsfsm.LogGroup, stream string, events []event) (blob []byte, err error) {
 	var master *fsm.CustomerKey
 	if x.KMSKey != "" {
 		if master, err = s.permitKey(ctx, x, string(x.KMSKey), "GenerateDataKey"); err != nil {
@@ -70,7 +71,7 @@ func (s *Service) encode(ctx context.Context, x *fsm.LogGroup, stream string, ev
 }
 
 // load reads the events of a batch.
-func (s *Service) load(ctx context.Context, x *fsm.LogGroup, b *fsm.StoredLogBatch) (events []event, err error) {
+func (s *Service) load(ctx context.Context, x *logsfsm.LogGroup, b *logsfsm.StoredLogBatch) (events []event, err error) {
 	body, err := s.cfg.Blobs.Read(ctx, b.Blob, 0, -1)
 	if err == nil {
 		blob := make([]byte, b.Blob.Size)
@@ -85,7 +86,7 @@ func (s *Service) load(ctx context.Context, x *fsm.LogGroup, b *fsm.StoredLogBat
 	return events, nil
 }
 
-func (s *Service) decode(ctx context.Context, x *fsm.LogGroup, stream string, blob []byte) (events []event, err error) {
+func (s *Service) decode(ctx context.Context, x *logsfsm.LogGroup, stream string, blob []byte) (events []event, err error) {
 	var stored storedBatch
 	if err := cbor.Unmarshal(blob, &stored); err != nil {
 		return nil, err

@@ -17,6 +17,7 @@ import (
 	"hive/fsm"
 	"hive/index"
 	"hive/internal/supervise"
+	"hive/service/logs/logsfsm"
 )
 
 const pageSize = 50
@@ -29,8 +30,8 @@ func (s *Service) CreateLogGroup(
 	if err != nil {
 		return nil, fmt.Errorf("generate an ID: %w", err)
 	}
-	x := fsm.LogGroup{
-		ID: fsm.LogGroupID(fsm.LogGroupPrefix + "-" + id.String()), Account: fsm.AccountID(c.Account), Name: *in.LogGroupName,
+	x := logsfsm.LogGroup{
+		ID: logsfsm.LogGroupID(logsfsm.LogGroupPrefix + "-" + id.String()), Account: fsm.AccountID(c.Account), Name: *in.LogGroupName,
 		Created: s.now(), Class: string(cmp.Or(in.LogGroupClass, types.LogGroupClassStandard)), Protected: aws.ToBool(in.DeletionProtectionEnabled),
 	}
 	if in.LogGroupClass == types.LogGroupClassDelivery {
@@ -46,10 +47,10 @@ func (s *Service) CreateLogGroup(
 		return nil, translate(err)
 	}
 	return &sdk.CreateLogGroupOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		if _, exists := fsm.LogGroups.Read(d, x.Key()); exists {
+		if _, exists := logsfsm.LogGroups.Read(d, x.Key()); exists {
 			return bad("ResourceAlreadyExistsException", "The specified log group already exists")
 		}
-		fsm.LogGroups.Save(d, x.Key(), x)
+		logsfsm.LogGroups.Save(d, x.Key(), x)
 		return nil
 	})
 }
@@ -63,12 +64,12 @@ func (s *Service) DeleteLogGroup(
 		if err := cmp.Or(err, checkUnprotected(&x)); err != nil {
 			return err
 		}
-		fsm.LogGroups.Remove(d, x.Key())
+		logsfsm.LogGroups.Remove(d, x.Key())
 		return nil
 	})
 }
 
-func checkUnprotected(x *fsm.LogGroup) error {
+func checkUnprotected(x *logsfsm.LogGroup) error {
 	if x.Protected {
 		return bad("ValidationException", "The log group has deletion protection. Disable it with PutLogGroupDeletionProtection first.")
 	}
@@ -79,7 +80,7 @@ func checkUnprotected(x *fsm.LogGroup) error {
 func (s *Service) PutLogGroupDeletionProtection(
 	ctx context.Context, c *principal.Caller, in *sdk.PutLogGroupDeletionProtectionInput,
 ) (*sdk.PutLogGroupDeletionProtectionOutput, error) {
-	return &sdk.PutLogGroupDeletionProtectionOutput{}, s.update(ctx, c, *in.LogGroupIdentifier, func(x *fsm.LogGroup) error {
+	return &sdk.PutLogGroupDeletionProtectionOutput{}, s.update(ctx, c, *in.LogGroupIdentifier, func(x *logsfsm.LogGroup) error {
 		x.Protected = *in.DeletionProtectionEnabled
 		return nil
 	})
@@ -90,7 +91,7 @@ var retentions = []int32{1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 54
 const day = 24 * 3_600_000 // ms
 
 // retainedFrom returns the time of the oldest event that a group keeps.
-func (s *Service) retainedFrom(x *fsm.LogGroup) int64 {
+func (s *Service) retainedFrom(x *logsfsm.LogGroup) int64 {
 	if x.Retention == 0 {
 		return 0
 	}
@@ -115,7 +116,7 @@ func (s *Service) DeleteRetentionPolicy(
 }
 
 func (s *Service) setRetention(ctx context.Context, c *principal.Caller, name string, days int32) error {
-	return s.update(ctx, c, name, func(x *fsm.LogGroup) error { x.Retention = days; return nil })
+	return s.update(ctx, c, name, func(x *logsfsm.LogGroup) error { x.Retention = days; return nil })
 }
 
 // groupListing selects a page of the caller's groups.
@@ -124,18 +125,18 @@ type groupListing struct {
 	limit  *int32
 	prefix string
 	class  types.LogGroupClass
-	wants  func(*fsm.LogGroup) bool
+	wants  func(*logsfsm.LogGroup) bool
 }
 
-func (s *Service) listGroups(ctx context.Context, c *principal.Caller, l groupListing) (all []fsm.LogGroup, next *string, err error) {
+func (s *Service) listGroups(ctx context.Context, c *principal.Caller, l groupListing) (all []logsfsm.LogGroup, next *string, err error) {
 	page, err := s.steps.Page(l.token, l.limit, pageSize)
 	if err != nil {
 		return nil, nil, err
 	}
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		all = nil
-		prefix := fsm.LogGroupKey(fsm.AccountID(c.Account), l.prefix)
-		for key, x := range fsm.LogGroups.From(v, max(prefix, page.After+"\x00")) {
+		prefix := logsfsm.LogGroupKey(fsm.AccountID(c.Account), l.prefix)
+		for key, x := range logsfsm.LogGroups.From(v, max(prefix, page.After+"\x00")) {
 			if !strings.HasPrefix(key, prefix) || len(all) > page.Max {
 				break
 			}
@@ -145,12 +146,12 @@ func (s *Service) listGroups(ctx context.Context, c *principal.Caller, l groupLi
 		}
 		return nil
 	})
-	all, next = operation.Cut(page, all, func(x fsm.LogGroup) string { return x.Key() })
+	all, next = operation.Cut(page, all, func(x logsfsm.LogGroup) string { return x.Key() })
 	return all, next, err
 }
 
-var usageQuery = index.NewQuery("logs.usage", func(v *fsm.View, id fsm.LogGroupID) (fsm.LogUsage, error) {
-	return fsm.LogUsageOf(v, id), nil
+var usageQuery = index.NewQuery("logs.usage", func(v *fsm.View, id logsfsm.LogGroupID) (logsfsm.LogUsage, error) {
+	return logsfsm.LogUsageOf(v, id), nil
 })
 
 // DescribeLogGroups describes the caller's groups, by name.
@@ -161,7 +162,7 @@ func (s *Service) DescribeLogGroups(
 		return nil, invalid("LogGroup name prefix and LogGroup name pattern are mutually exclusive parameters.")
 	}
 	all, next, err := s.listGroups(ctx, c, groupListing{
-		in.NextToken, in.Limit, aws.ToString(in.LogGroupNamePrefix), in.LogGroupClass, func(x *fsm.LogGroup) bool {
+		in.NextToken, in.Limit, aws.ToString(in.LogGroupNamePrefix), in.LogGroupClass, func(x *logsfsm.LogGroup) bool {
 			named := slices.Contains(in.LogGroupIdentifiers, x.Name) || slices.Contains(in.LogGroupIdentifiers, s.arn(x))
 			return strings.Contains(x.Name, aws.ToString(in.LogGroupNamePattern)) && (named || len(in.LogGroupIdentifiers) == 0)
 		},
@@ -181,7 +182,7 @@ func (s *Service) DescribeLogGroups(
 	return out, translate(asking.Wait())
 }
 
-func (s *Service) groupOut(x *fsm.LogGroup, usage fsm.LogUsage) types.LogGroup {
+func (s *Service) groupOut(x *logsfsm.LogGroup, usage logsfsm.LogUsage) types.LogGroup {
 	out := types.LogGroup{
 		LogGroupName: &x.Name, LogGroupArn: aws.String(s.arn(x)), Arn: aws.String(s.arn(x) + ":*"), CreationTime: &x.Created,
 		LogGroupClass: types.LogGroupClass(x.Class), DeletionProtectionEnabled: &x.Protected, StoredBytes: &usage.Bytes,
@@ -204,15 +205,15 @@ func (s *Service) ListLogGroups(
 		return nil, unsupported("dataSources or fieldIndexNames")
 	}
 	parts := strings.Split(aws.ToString(in.LogGroupNamePattern), "|")
-	all, next, err := s.listGroups(ctx, c, groupListing{in.NextToken, in.Limit, "", in.LogGroupClass, func(x *fsm.LogGroup) bool {
+	all, next, err := s.listGroups(ctx, c, groupListing{in.NextToken, in.Limit, "", in.LogGroupClass, func(x *logsfsm.LogGroup) bool {
 		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains("^"+x.Name, part) }) && hasTags(x, in)
 	}})
-	return &sdk.ListLogGroupsOutput{NextToken: next, LogGroups: operation.Each(all, func(x fsm.LogGroup) types.LogGroupSummary {
+	return &sdk.ListLogGroupsOutput{NextToken: next, LogGroups: operation.Each(all, func(x logsfsm.LogGroup) types.LogGroupSummary {
 		return types.LogGroupSummary{LogGroupName: &x.Name, LogGroupArn: aws.String(s.arn(&x)), LogGroupClass: types.LogGroupClass(x.Class)}
 	})}, err
 }
 
-func hasTags(x *fsm.LogGroup, in *sdk.ListLogGroupsInput) bool {
+func hasTags(x *logsfsm.LogGroup, in *sdk.ListLogGroupsInput) bool {
 	for _, want := range in.LogGroupTags {
 		if !slices.ContainsFunc(x.Tags, func(t fsm.Tag) bool {
 			return t.Key == *want.Key && (len(want.Values) == 0 || slices.Contains(want.Values, t.Value))

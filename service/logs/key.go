@@ -8,22 +8,23 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/fsm"
 	"hive/service/kms/datakey"
+	"hive/service/logs/logsfsm"
 )
 
-func (s *Service) keyScope(x *fsm.LogGroup) fsm.KeyScope {
+func (s *Service) keyScope(x *logsfsm.LogGroup) fsm.KeyScope {
 	return fsm.KeyScope{Region: s.cfg.Region, Account: x.Account}
 }
 
-func keyUse(x *fsm.LogGroup) datakey.Use {
+func keyUse(x *logsfsm.LogGroup) datakey.Use {
 	return datakey.Use{Account: x.Account, Resource: "log-group/" + string(x.ID)}
 }
 
 // permitKey returns a customer managed key that the service may use for a group. As in AWS, the caller needs no permission.
-func (s *Service) permitKey(ctx context.Context, x *fsm.LogGroup, name, operation string) (key *fsm.CustomerKey, err error) {
+func (s *Service) permitKey(ctx context.Context, x *logsfsm.LogGroup, name, operation string) (key *fsm.CustomerKey, err error) {
 	if err := s.cfg.Control.View(func(v *fsm.View) error { key, _ = s.keyScope(x).Resolve(v, name); return nil }); err != nil {
 		return nil, err
 	}
-	may := key != nil && key.Symmetric() && !key.PendingImport() && key.Deletion == 0 && !key.Disabled
+	may := key != nil && key.Fault() == fsm.KeyUsable
 	if may {
 		by := principal.Service{Name: "logs." + s.cfg.Region + ".amazonaws.com", SourceARN: s.arn(x), SourceAccount: string(x.Account)}
 		may, err = s.cfg.MayUseKey(ctx, by.Caller(s.cfg.Region), principal.KeyUse{
@@ -37,7 +38,7 @@ func (s *Service) permitKey(ctx context.Context, x *fsm.LogGroup, name, operatio
 }
 
 // chooseKey returns the ID of the key with a name, or "" for "".
-func (s *Service) chooseKey(ctx context.Context, x *fsm.LogGroup, name string) (fsm.CustomerKeyID, error) {
+func (s *Service) chooseKey(ctx context.Context, x *logsfsm.LogGroup, name string) (fsm.CustomerKeyID, error) {
 	if name == "" {
 		return "", nil
 	}
@@ -71,5 +72,5 @@ func (s *Service) setKey(ctx context.Context, c *principal.Caller, name, identif
 	if err != nil {
 		return err
 	}
-	return s.update(ctx, c, x.Name, func(x *fsm.LogGroup) error { x.KMSKey = id; return nil })
+	return s.update(ctx, c, x.Name, func(x *logsfsm.LogGroup) error { x.KMSKey = id; return nil })
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"net/http"
 	"strings"
-	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
@@ -18,10 +17,13 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/index"
+	"hive/internal/budget"
 	"hive/internal/reconcile"
 	"hive/service"
 	"hive/service/cloudwatch/points"
 	"hive/service/kms/datakey"
+	"hive/service/logs/logsfsm"
+	"hive/service/logs/pattern"
 )
 
 // Config has the dependencies of a Service.
@@ -32,6 +34,7 @@ type Config struct {
 	// MayUseKey reports whether the service may use a KMS key on behalf of a caller.
 	MayUseKey  func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
 	PutMetrics func(context.Context, []points.Point) error
+	Charge     service.Charge
 }
 
 // Service answers the operations of CloudWatch Logs.
@@ -39,7 +42,8 @@ type Service struct {
 	cfg      Config
 	steps    *operation.Steps
 	keys     *datakey.Cache
-	patterns fsm.Kept[*sync.Map] // a pattern.Pattern by the text of a metric filter
+	patterns budget.Cache[*pattern.Pattern] // of metric filters, by their text
+	cores    budget.Pool
 	counts   *points.Counters
 	limits   limits
 }
@@ -52,13 +56,34 @@ func New(cfg Config) *Service {
 	}
 }
 
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: logsapi.API(), Handlers: logsapi.Bind(s), State: logsfsm.Module, Permissions: permissions,
+		Tags: service.TagSources{"logs": s}, Controllers: s.Controllers(),
+		Growth: growth,
+	}
+}
+
+// batchBytes is about what the index has of a batch. Its events are in a blob.
+const batchBytes = 512
+
+func growth(operation string, _ any) (bytes int, known bool) {
+	if operation == "PutLogEvents" {
+		return batchBytes, true
+	}
+	return 0, operation == "PutRetentionPolicy" || operation == "PutLogGroupDeletionProtection"
+}
+
 // Controllers returns the service's background work.
 func (s *Service) Controllers() []reconcile.Loop {
 	return []reconcile.Loop{s.sweeper(), s.counts.Loop("logs-metrics", s.cfg.Log, s.cfg.Clock, s.cfg.PutMetrics)}
 }
 
 var refusals = operation.Refusals{
-	operation.On(fsm.ErrLimit, fsm.QuotaLogMiB, bad("LimitExceededException",
+	operation.On(fsm.ErrLimit, fsm.QuotaS3Bytes, bad("LimitExceededException",
+		"The account has reached its storage quota NAME of LIMIT. Delete data, or ask your operator for an increase.")),
+	operation.On(fsm.ErrLimit, logsfsm.QuotaLogMiB, bad("LimitExceededException",
 		"The log group has reached its quota NAME of LIMIT. Shorten its retention, or ask your operator for an increase.")),
 	operation.On(fsm.ErrLimit, "", bad("LimitExceededException", "Resource limit exceeded. The limit NAME is LIMIT.")),
 	operation.On(fsm.ErrConflict, "", errAborted),
@@ -102,8 +127,8 @@ func unsupported(parameter string) *protocol.Error {
 
 func (s *Service) now() int64 { return s.cfg.Clock().UnixMilli() }
 
-func (s *Service) arn(x *fsm.LogGroup) string {
-	return fsm.LogGroupARN(s.cfg.Region, x.Account, x.Name)
+func (s *Service) arn(x *logsfsm.LogGroup) string {
+	return logsfsm.LogGroupARN(s.cfg.Region, x.Account, x.Name)
 }
 
 // oneOf returns the group that a request names in one of two members.
@@ -115,18 +140,18 @@ func oneOf(name, identifier *string) (string, error) {
 }
 
 // find returns the caller's group with a name or an ARN.
-func (s *Service) find(v *fsm.View, c *principal.Caller, identifier string) (fsm.LogGroup, error) {
+func (s *Service) find(v *fsm.View, c *principal.Caller, identifier string) (logsfsm.LogGroup, error) {
 	account := fsm.AccountID(c.Account)
-	name := strings.TrimPrefix(identifier, fsm.LogGroupARN(s.cfg.Region, account, ""))
-	if x, ok := fsm.LogGroups.Get(v, fsm.LogGroupKey(account, name)); ok {
+	name := strings.TrimPrefix(identifier, logsfsm.LogGroupARN(s.cfg.Region, account, ""))
+	if x, ok := logsfsm.LogGroups.Get(v, logsfsm.LogGroupKey(account, name)); ok {
 		return x, nil
 	}
-	return fsm.LogGroup{}, errNoGroup
+	return logsfsm.LogGroup{}, errNoGroup
 }
 
 // group is find without asking the leader. Like the caller's policies, the record is current when the request has been
 // authenticated.
-func (s *Service) group(c *principal.Caller, name, identifier *string) (x fsm.LogGroup, err error) {
+func (s *Service) group(c *principal.Caller, name, identifier *string) (x logsfsm.LogGroup, err error) {
 	given, err := oneOf(name, identifier)
 	if err != nil {
 		return x, err
@@ -139,7 +164,7 @@ func (s *Service) group(c *principal.Caller, name, identifier *string) (x fsm.Lo
 }
 
 // update changes the caller's group.
-func (s *Service) update(ctx context.Context, c *principal.Caller, identifier string, change func(*fsm.LogGroup) error) error {
+func (s *Service) update(ctx context.Context, c *principal.Caller, identifier string, change func(*logsfsm.LogGroup) error) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.find(d.View(), c, identifier)
 		if err != nil {
@@ -148,25 +173,25 @@ func (s *Service) update(ctx context.Context, c *principal.Caller, identifier st
 		if err := change(&x); err != nil {
 			return err
 		}
-		fsm.LogGroups.Save(d, x.Key(), x)
+		logsfsm.LogGroups.Save(d, x.Key(), x)
 		return nil
 	})
 }
 
 // propose commits a command in the index group of a log group.
-func (s *Service) propose(ctx context.Context, id fsm.LogGroupID, cmd fsm.Command) error {
+func (s *Service) propose(ctx context.Context, id logsfsm.LogGroupID, cmd fsm.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, operation.Deadline)
 	defer cancel()
-	return s.cfg.Router.Do(ctx, fsm.LogObject(id), func(g index.Group) error { return g.Propose(ctx, cmd) })
+	return s.cfg.Router.Do(ctx, logsfsm.LogObject(id), func(g index.Group) error { return g.Propose(ctx, cmd) })
 }
 
 // ask makes a strong read in the index group of a log group.
 func ask[Request, Response any](
-	ctx context.Context, s *Service, id fsm.LogGroupID, query *index.Query[Request, Response], req Request,
+	ctx context.Context, s *Service, id logsfsm.LogGroupID, query *index.Query[Request, Response], req Request,
 ) (out Response, err error) {
 	ctx, cancel := context.WithTimeout(ctx, operation.Deadline)
 	defer cancel()
-	err = s.cfg.Router.Do(ctx, fsm.LogObject(id), func(g index.Group) (err error) {
+	err = s.cfg.Router.Do(ctx, logsfsm.LogObject(id), func(g index.Group) (err error) {
 		out, err = query.Ask(ctx, g, req)
 		return err
 	})

@@ -12,6 +12,7 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/logs/logsfsm"
 )
 
 func TestABatchIsRefusedOrLosesOnlyTheEventsThatItIsToldOf(t *testing.T) {
@@ -26,12 +27,12 @@ func TestABatchIsRefusedOrLosesOnlyTheEventsThatItIsToldOf(t *testing.T) {
 	r.NoError(err)
 	r.equal([]int32{*out.RejectedLogEventsInfo.TooOldLogEventEndIndex, *out.RejectedLogEventsInfo.TooNewLogEventStartIndex}, "[1 3]")
 	r.equal(r.filter(sdk.FilterLogEventsInput{}), "[hunter2 soon]")
-	for _, blob := range r.blobs.Range {
+	for _, blob := range r.blobs.Stored.Range {
 		if strings.Contains(fmt.Sprintf("%s", blob), "hunter2") {
 			t.Error("a blob is not encrypted")
 		}
 	}
-	r.Must(&fsm.SetQuota{Account: ec2test.AliceID, Name: fsm.QuotaLogMiB, Limit: 0})
+	r.Must(&fsm.SetQuota{Account: ec2test.AliceID, Name: logsfsm.QuotaLogMiB, Limit: 0})
 	r.fails("LimitExceededException")(r.put("a", at(0, "x")))
 }
 

@@ -13,6 +13,8 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/internal/budget"
+	"hive/service/logs/logsfsm"
 	"hive/service/logs/pattern"
 )
 
@@ -22,8 +24,8 @@ const (
 	maxDimensions = 3
 )
 
-func filterIndex(x *fsm.LogGroup, name string) (int, bool) {
-	return slices.BinarySearchFunc(x.Filters, name, func(f fsm.MetricFilter, name string) int { return strings.Compare(f.Name, name) })
+func filterIndex(x *logsfsm.LogGroup, name string) (int, bool) {
+	return slices.BinarySearchFunc(x.Filters, name, func(f logsfsm.MetricFilter, name string) int { return strings.Compare(f.Name, name) })
 }
 
 // PutMetricFilter creates or replaces a metric filter. It applies to the events that are stored afterwards.
@@ -35,7 +37,10 @@ func (s *Service) PutMetricFilter(
 		return nil, err
 	}
 	f.Created = s.now()
-	return &sdk.PutMetricFilterOutput{}, s.update(ctx, c, *in.LogGroupName, func(x *fsm.LogGroup) error {
+	return &sdk.PutMetricFilterOutput{}, s.update(ctx, c, *in.LogGroupName, func(x *logsfsm.LogGroup) error {
+		if err := s.checkRegexpCount(x, &f); err != nil {
+			return err
+		}
 		switch i, exists := filterIndex(x, f.Name); {
 		case exists:
 			f.Created = x.Filters[i].Created
@@ -49,12 +54,12 @@ func (s *Service) PutMetricFilter(
 	})
 }
 
-func readFilter(in *sdk.PutMetricFilterInput) (f fsm.MetricFilter, err error) {
+func readFilter(in *sdk.PutMetricFilterInput) (f logsfsm.MetricFilter, err error) {
 	if in.ApplyOnTransformedLogs || in.FieldSelectionCriteria != nil || len(in.EmitSystemFieldDimensions) > 0 {
 		return f, unsupported("applyOnTransformedLogs, fieldSelectionCriteria or emitSystemFieldDimensions")
 	}
 	t := in.MetricTransformations[0] // the model allows exactly one
-	f = fsm.MetricFilter{
+	f = logsfsm.MetricFilter{
 		Name: *in.FilterName, Pattern: *in.FilterPattern, Namespace: *t.MetricNamespace, Metric: *t.MetricName, Value: *t.MetricValue,
 		Unit: string(t.Unit), Dimensions: t.Dimensions,
 	}
@@ -68,7 +73,7 @@ func readFilter(in *sdk.PutMetricFilterInput) (f fsm.MetricFilter, err error) {
 	return f, checkTransformation(&f, p)
 }
 
-func checkTransformation(f *fsm.MetricFilter, p pattern.Pattern) error {
+func checkTransformation(f *logsfsm.MetricFilter, p *pattern.Pattern) error {
 	_, isNumber := number(f.Value)
 	_, validDefault := number(f.Default)
 	problem := ""
@@ -97,7 +102,7 @@ func checkTransformation(f *fsm.MetricFilter, p pattern.Pattern) error {
 func (s *Service) DeleteMetricFilter(
 	ctx context.Context, c *principal.Caller, in *sdk.DeleteMetricFilterInput,
 ) (*sdk.DeleteMetricFilterOutput, error) {
-	return &sdk.DeleteMetricFilterOutput{}, s.update(ctx, c, *in.LogGroupName, func(x *fsm.LogGroup) error {
+	return &sdk.DeleteMetricFilterOutput{}, s.update(ctx, c, *in.LogGroupName, func(x *logsfsm.LogGroup) error {
 		i, exists := filterIndex(x, *in.FilterName)
 		if !exists {
 			return bad("ResourceNotFoundException", "The specified metric filter does not exist.")
@@ -123,7 +128,7 @@ func (s *Service) DescribeMetricFilters(
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		all = nil
 		name := aws.ToString(in.LogGroupName)
-		for _, x := range fsm.LogGroups.Scan(v, fsm.LogGroupKey(fsm.AccountID(c.Account), name)) {
+		for _, x := range logsfsm.LogGroups.Scan(v, logsfsm.LogGroupKey(fsm.AccountID(c.Account), name)) {
 			if name != "" && x.Name != name || len(all) > page.Max {
 				break
 			}
@@ -142,12 +147,12 @@ func (s *Service) DescribeMetricFilters(
 	return &sdk.DescribeMetricFiltersOutput{MetricFilters: all, NextToken: next}, err
 }
 
-func isListed(in *sdk.DescribeMetricFiltersInput, f *fsm.MetricFilter) bool {
+func isListed(in *sdk.DescribeMetricFiltersInput, f *logsfsm.MetricFilter) bool {
 	return strings.HasPrefix(f.Name, aws.ToString(in.FilterNamePrefix)) &&
 		(in.MetricName == nil || f.Metric == *in.MetricName && f.Namespace == *in.MetricNamespace)
 }
 
-func filterOut(group string, f fsm.MetricFilter) types.MetricFilter {
+func filterOut(group string, f logsfsm.MetricFilter) types.MetricFilter {
 	t := types.MetricTransformation{
 		MetricName: &f.Metric, MetricNamespace: &f.Namespace, MetricValue: &f.Value, Unit: types.StandardUnit(f.Unit), Dimensions: f.Dimensions,
 	}
@@ -162,17 +167,24 @@ func filterOut(group string, f fsm.MetricFilter) types.MetricFilter {
 
 // TestMetricFilter applies a pattern to some messages.
 func (s *Service) TestMetricFilter(
-	_ context.Context, _ *principal.Caller, in *sdk.TestMetricFilterInput,
+	ctx context.Context, c *principal.Caller, in *sdk.TestMetricFilterInput,
 ) (*sdk.TestMetricFilterOutput, error) {
 	p, err := parsePattern(*in.FilterPattern)
+	if err == nil {
+		err = checkPrice(p, in.LogEventMessages)
+	}
 	if err != nil {
 		return nil, err
 	}
 	out := &sdk.TestMetricFilterOutput{Matches: []types.MetricFilterMatchRecord{}}
-	for i, message := range in.LogEventMessages {
-		if fields, ok := p.Match(pattern.NewEvent(message)); ok {
-			out.Matches = append(out.Matches, types.MetricFilterMatchRecord{EventNumber: int64(i + 1), EventMessage: &message, ExtractedValues: fields.Columns})
+	return out, s.evaluate(ctx, fsm.AccountID(c.Account), func(m *budget.Meter) error {
+		for i, message := range in.LogEventMessages {
+			if fields, ok := p.Match(pattern.NewEvent(m, message)); ok {
+				out.Matches = append(out.Matches, types.MetricFilterMatchRecord{
+					EventNumber: int64(i + 1), EventMessage: &message, ExtractedValues: fields.Columns,
+				})
+			}
 		}
-	}
-	return out, nil
+		return nil
+	})
 }

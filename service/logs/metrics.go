@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
-	"hive/fsm"
+	"hive/internal/budget"
 	"hive/service/cloudwatch/points"
+	"hive/service/logs/logsfsm"
 	"hive/service/logs/pattern"
 )
 
@@ -27,21 +27,6 @@ func printable(text string) bool {
 	return len(text) <= 1024 && strings.TrimSpace(text) != "" && !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-func (s *Service) patternOf(f *fsm.MetricFilter) (pattern.Pattern, error) {
-	cache, err := s.patterns.Get(s.cfg.Control, func(*fsm.View) (*sync.Map, error) { return new(sync.Map), nil }, fsm.LogGroups)
-	if err != nil {
-		return nil, err
-	}
-	if p, ok := cache.Load(f.Pattern); ok {
-		return p.(pattern.Pattern), nil //nolint:forcetypeassert // nothing else is stored
-	}
-	p, err := pattern.Parse(f.Pattern)
-	if err == nil {
-		cache.Store(f.Pattern, p)
-	}
-	return p, err
-}
-
 // sample is a minute of one series of a filter.
 type sample struct {
 	filter     int
@@ -53,7 +38,7 @@ type sample struct {
 const maxSamples = 10_000
 
 // measure returns the value of an event for a filter with the given dimensions.
-func measure(f *fsm.MetricFilter, p pattern.Pattern, names []string, e *pattern.Event) (value float64, dimensions [maxDimensions]string, ok bool) {
+func measure(f *logsfsm.MetricFilter, p *pattern.Pattern, names []string, e *pattern.Event) (value float64, dimensions [maxDimensions]string, ok bool) {
 	fields, matches := p.Match(e)
 	if !matches {
 		value, ok = number(f.Default)
@@ -71,40 +56,73 @@ func measure(f *fsm.MetricFilter, p pattern.Pattern, names []string, e *pattern.
 	return value, dimensions, ok
 }
 
+// tally has how often each value occurs in each sample.
+type tally map[sample]map[float64]float64
+
+// activeFilter is a metric filter while it is applied.
+type activeFilter struct {
+	index   int
+	pattern *pattern.Pattern
+	names   []string // of its dimensions
+}
+
+func (t tally) add(m *budget.Meter, x *logsfsm.LogGroup, events []event, filters ...activeFilter) {
+	for _, e := range events {
+		parsed := pattern.NewEvent(m, e.Message)
+		for _, f := range filters {
+			value, dimensions, ok := measure(&x.Filters[f.index], f.pattern, f.names, parsed)
+			if !m.Spend(16) {
+				return
+			}
+			at := sample{f.index, e.Time / 60_000, dimensions}
+			if ok && t[at] == nil && len(t) < maxSamples {
+				t[at] = map[float64]float64{}
+			}
+			if ok && t[at] != nil {
+				t[at][value]++
+			}
+		}
+	}
+}
+
 // applyFilters stores what a group's metric filters find in a batch, at the times of its events.
-func (s *Service) applyFilters(ctx context.Context, x *fsm.LogGroup, events []event) (err error) {
+func (s *Service) applyFilters(ctx context.Context, x *logsfsm.LogGroup, events []event) error {
 	if len(x.Filters) == 0 {
 		return nil
 	}
-	patterns, names := make([]pattern.Pattern, len(x.Filters)), make([][]string, len(x.Filters))
-	for i := range x.Filters {
-		if patterns[i], err = s.patternOf(&x.Filters[i]); err != nil {
+	var cheap, costly []activeFilter
+	for i, f := range x.Filters {
+		p, err := s.storedPattern(x.Account, f.Pattern)
+		if err != nil {
 			return err
 		}
-		names[i] = slices.Sorted(maps.Keys(x.Filters[i].Dimensions))
-	}
-	counts := map[sample]map[float64]float64{}
-	for _, e := range events {
-		parsed := pattern.NewEvent(e.Message)
-		for i := range x.Filters {
-			value, dimensions, ok := measure(&x.Filters[i], patterns[i], names[i], parsed)
-			at := sample{i, e.Time / 60_000, dimensions}
-			if ok && counts[at] == nil && len(counts) < maxSamples {
-				counts[at] = map[float64]float64{}
-			}
-			if ok && counts[at] != nil {
-				counts[at][value]++
-			}
+		if active := (activeFilter{i, p, slices.Sorted(maps.Keys(f.Dimensions))}); p.RegexpSize <= maxCheapSize {
+			cheap = append(cheap, active)
+		} else {
+			costly = append(costly, active)
 		}
+	}
+	counts := tally{}
+	// If the time runs out, only the costly filters miss events. At most one of them is compiled at a time.
+	err := s.evaluate(ctx, x.Account, func(m *budget.Meter) error {
+		counts.add(m, x, events, cheap...)
+		for i := range costly {
+			counts.add(m, x, events, costly[i])
+			costly[i].pattern = nil
+		}
+		return nil
+	})
+	if errors.Is(err, errCostly) {
+		s.counts.Add(points.Counter{Account: string(x.Account), Resource: x.Name, Name: "MetricFilterTimeouts", Unit: "None"}, 1)
 	}
 	var all []points.Point
 	for at, values := range counts {
-		all = append(all, pointOf(x, at, names[at.filter], values))
+		all = append(all, pointOf(x, at, slices.Sorted(maps.Keys(x.Filters[at.filter].Dimensions)), values))
 	}
-	return s.putPoints(ctx, all)
+	return errors.Join(err, s.putPoints(ctx, all))
 }
 
-func pointOf(x *fsm.LogGroup, at sample, names []string, counts map[float64]float64) points.Point {
+func pointOf(x *logsfsm.LogGroup, at sample, names []string, counts map[float64]float64) points.Point {
 	f := &x.Filters[at.filter]
 	p := points.Point{
 		Series: points.Series{Account: string(x.Account), Namespace: f.Namespace, Name: f.Metric}, Unit: cmp.Or(f.Unit, "None"), Time: at.minute * 60,

@@ -15,6 +15,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/logs/logsfsm"
 )
 
 // AWS's limits on the policies of an account.
@@ -24,19 +25,19 @@ const (
 )
 
 // policyFor returns the policy that a request names, which has no Revision if it does not exist.
-func (s *Service) policyFor(d *fsm.Draft, c *principal.Caller, name, arn, revision *string) (fsm.LogPolicy, error) {
-	x := fsm.LogPolicy{Account: fsm.AccountID(c.Account), Name: aws.ToString(name)}
+func (s *Service) policyFor(d *fsm.Draft, c *principal.Caller, name, arn, revision *string) (logsfsm.LogPolicy, error) {
+	x := logsfsm.LogPolicy{Account: fsm.AccountID(c.Account), Name: aws.ToString(name)}
 	if arn != nil {
 		g, err := s.find(d.View(), c, *arn)
 		if err != nil {
 			return x, err
 		}
-		fsm.LogGroups.Read(d, g.Key()) // so that it is not deleted meanwhile
+		logsfsm.LogGroups.Read(d, g.Key()) // so that it is not deleted meanwhile
 		x.Group, x.Name = g.ID, ""
 	} else if x.Name == "" || len(x.Name) > maxPolicyName {
 		return x, invalid("Specify a policyName of 1 to 256 characters, or a resourceArn.")
 	}
-	if old, exists := fsm.LogPolicies.Read(d, x.Key()); exists {
+	if old, exists := logsfsm.LogPolicies.Read(d, x.Key()); exists {
 		x = old
 	}
 	if revision != nil && *revision != strconv.FormatInt(x.Revision, 10) {
@@ -55,7 +56,7 @@ func (s *Service) PutResourcePolicy(
 		if err != nil {
 			return err
 		}
-		if x.Revision == 0 && len(fsm.LogPoliciesOf(d.View(), x.Account, x.Group)) >= maxPolicies {
+		if x.Revision == 0 && len(logsfsm.LogPoliciesOf(d.View(), x.Account, x.Group)) >= maxPolicies {
 			return bad("LimitExceededException", "Resource limit exceeded. An account can have %d resource policies.", maxPolicies)
 		}
 		x.Document, x.Changed, x.Revision = aws.ToString(in.PolicyDocument), s.now(), x.Revision+1
@@ -65,14 +66,14 @@ func (s *Service) PutResourcePolicy(
 		} else if err != nil {
 			return err
 		}
-		fsm.LogPolicies.Save(d, x.Key(), x)
+		logsfsm.LogPolicies.Save(d, x.Key(), x)
 		shown := s.policyOut(d.View(), x)
 		out.ResourcePolicy, out.RevisionId = &shown, shown.RevisionId
 		return nil
 	})
 }
 
-func (s *Service) policyOut(v *fsm.View, x fsm.LogPolicy) types.ResourcePolicy {
+func (s *Service) policyOut(v *fsm.View, x logsfsm.LogPolicy) types.ResourcePolicy {
 	out := types.ResourcePolicy{
 		PolicyName: operation.Optional(x.Name), PolicyDocument: aws.String(x.Now(v)), LastUpdatedTime: &x.Changed,
 		PolicyScope: types.PolicyScopeAccount,
@@ -80,7 +81,7 @@ func (s *Service) policyOut(v *fsm.View, x fsm.LogPolicy) types.ResourcePolicy {
 	if x.Group == "" {
 		return out
 	}
-	for _, g := range fsm.LogGroups.By(v, fsm.ByID, string(x.Group)) {
+	for _, g := range logsfsm.LogGroups.By(v, fsm.ByID, string(x.Group)) {
 		out.PolicyScope, out.ResourceArn, out.RevisionId = types.PolicyScopeResource, aws.String(s.arn(&g)), aws.String(strconv.FormatInt(x.Revision, 10))
 	}
 	return out
@@ -98,7 +99,7 @@ func (s *Service) DeleteResourcePolicy(
 		if x.Revision == 0 {
 			return bad("ResourceNotFoundException", "Policy with name [%s] does not exist", aws.ToString(in.PolicyName)+aws.ToString(in.ResourceArn))
 		}
-		fsm.LogPolicies.Remove(d, x.Key())
+		logsfsm.LogPolicies.Remove(d, x.Key())
 		return nil
 	})
 }
@@ -121,14 +122,14 @@ func (s *Service) DescribeResourcePolicies(
 			}
 			prefix = fsm.Key(c.Account, string(g.ID), "")
 		}
-		var all []fsm.LogPolicy
-		for _, x := range fsm.LogPolicies.Scan(v, prefix) {
+		var all []logsfsm.LogPolicy
+		for _, x := range logsfsm.LogPolicies.Scan(v, prefix) {
 			if (x.Group != "") == ofGroups {
 				all = append(all, x)
 			}
 		}
-		all, out.NextToken = operation.Cut(page, all, func(x fsm.LogPolicy) string { return x.Key() })
-		out.ResourcePolicies = operation.Each(all, func(x fsm.LogPolicy) types.ResourcePolicy { return s.policyOut(v, x) })
+		all, out.NextToken = operation.Cut(page, all, func(x logsfsm.LogPolicy) string { return x.Key() })
+		out.ResourcePolicies = operation.Each(all, func(x logsfsm.LogPolicy) types.ResourcePolicy { return s.policyOut(v, x) })
 		return nil
 	})
 }

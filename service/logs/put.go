@@ -3,6 +3,7 @@ package logs
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"sort"
 	"unicode/utf8"
@@ -14,7 +15,10 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/index"
+	"hive/service"
 	"hive/service/cloudwatch/points"
+	"hive/service/logs/logsfsm"
 )
 
 // AWS's limits, in bytes and ms.
@@ -39,7 +43,7 @@ func (s *Service) PutLogEvents(ctx context.Context, c *principal.Caller, in *sdk
 	if events, out.RejectedLogEventsInfo = s.inRange(&x, events); len(events) == 0 {
 		return out, s.checkStream(ctx, &x, *in.LogStreamName)
 	}
-	if events[len(events)-1].Time-events[0].Time > fsm.MaxLogBatchTime {
+	if events[len(events)-1].Time-events[0].Time > logsfsm.MaxLogBatchTime {
 		return nil, invalid("The batch of log events in a single PutLogEvents request cannot span more than 24 hours.")
 	}
 	if err := s.store(ctx, &x, *in.LogStreamName, events); err != nil {
@@ -74,7 +78,7 @@ func readEvents(given []types.InputLogEvent) ([]event, error) {
 }
 
 // inRange returns the events that a group accepts, and the indexes at which the others end and begin.
-func (s *Service) inRange(x *fsm.LogGroup, events []event) ([]event, *types.RejectedLogEventsInfo) {
+func (s *Service) inRange(x *logsfsm.LogGroup, events []event) ([]event, *types.RejectedLogEventsInfo) {
 	before := func(ms int64) int { return sort.Search(len(events), func(i int) bool { return events[i].Time >= ms }) }
 	old, expired, ahead := before(max(s.now()-maxAge, 1)), before(s.retainedFrom(x)), before(s.now()+maxAhead+1)
 	if old+expired == 0 && ahead == len(events) {
@@ -93,21 +97,37 @@ func (s *Service) inRange(x *fsm.LogGroup, events []event) ([]event, *types.Reje
 	return events[min(max(old, expired), ahead):ahead], rejected
 }
 
-// store writes the blob of a batch and then its index entry. If that is refused, the blob is collected as an orphan.
-func (s *Service) store(ctx context.Context, x *fsm.LogGroup, stream string, events []event) error {
+// store writes the blob of a batch and then its index entry.
+func (s *Service) store(ctx context.Context, x *logsfsm.LogGroup, stream string, events []event) error {
 	ctx, cancel := context.WithTimeout(ctx, operation.Deadline)
 	defer cancel()
 	blob, err := s.encode(ctx, x, stream, events)
 	if err != nil {
 		return err
 	}
-	cmd := &fsm.PutLogBatch{Group: x.ID, Stream: stream, First: events[0].Time, Last: events[len(events)-1].Time, Now: s.now()}
-	if err := s.cfg.Control.View(func(v *fsm.View) error { cmd.LimitMiB = fsm.QuotaOf(v, x.Account, fsm.QuotaLogMiB); return nil }); err != nil {
+	cmd := &logsfsm.PutLogBatch{Group: x.ID, Stream: stream, First: events[0].Time, Last: events[len(events)-1].Time, Now: s.now()}
+	if err := s.cfg.Control.View(func(v *fsm.View) error { cmd.LimitMiB = fsm.QuotaOf(v, x.Account, logsfsm.QuotaLogMiB); return nil }); err != nil {
+		return err
+	}
+	// Agents repeat a refused request, so it must not write a blob first.
+	err = s.cfg.Router.Do(ctx, logsfsm.LogObject(x.ID), func(g index.Group) error {
+		if _, local := g.Local(); local && g.Peek(ctx, cmd.Check) == nil {
+			return nil
+		}
+		return g.Read(ctx, cmd.Check)
+	})
+	if err == nil {
+		err = s.cfg.Charge(ctx, x.Account, int64(len(blob)))
+	}
+	if err != nil {
 		return err
 	}
 	placement := fmt.Sprint(x.ID, "/", stream, "/", cmd.Now)
 	if cmd.Blob.Ref, cmd.Blob.Owed, err = s.cfg.Blobs.Write(ctx, placement, bytes.NewReader(blob), int64(len(blob))); err != nil {
 		return err
 	}
-	return s.propose(ctx, x.ID, cmd)
+	if err = s.propose(ctx, x.ID, cmd); errors.Is(err, fsm.ErrLimit) || errors.Is(err, fsm.ErrNotFound) {
+		service.DiscardBlobs(ctx, s.cfg.Blobs, s.cfg.Log, cmd)
+	}
+	return err
 }

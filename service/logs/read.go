@@ -14,7 +14,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
-	"hive/service/logs/pattern"
+	"hive/service/logs/logsfsm"
 )
 
 // endOfTime is above every timestamp, and far from an overflow.
@@ -27,14 +27,14 @@ const (
 	backward    = 'b'
 )
 
-func tokenOf(direction rune, p fsm.LogPosition) string {
+func tokenOf(direction rune, p logsfsm.LogPosition) string {
 	return fmt.Sprintf(tokenFormat, direction, p.Time, p.Batch, p.Index)
 }
 
 // resume continues a scan at a token.
 func (s *scan) resume(token string) error {
 	var direction rune
-	var p fsm.LogPosition
+	var p logsfsm.LogPosition
 	_, err := fmt.Sscanf(token, tokenFormat, &direction, &p.Time, &p.Batch, &p.Index)
 	if err != nil || tokenOf(direction, p) != token || direction != forward && direction != backward || p.Time < 0 || p.Time > endOfTime {
 		return s.steps.Service.BadPage
@@ -44,12 +44,12 @@ func (s *scan) resume(token string) error {
 	return nil
 }
 
-func (s *Service) newScan(x *fsm.LogGroup, start, end *int64, limit *int32) *scan {
-	r := fsm.LogRange{Start: min(aws.ToInt64(start), endOfTime), End: endOfTime}
+func (s *Service) newScan(x *logsfsm.LogGroup, start, end *int64, limit *int32) *scan {
+	r := logsfsm.LogRange{Start: min(aws.ToInt64(start), endOfTime), End: endOfTime}
 	if end != nil {
 		r.End = min(*end, endOfTime)
 	}
-	return &scan{Service: s, LogRange: r, group: x, after: fsm.LogStart, most: cmp.Or(int(aws.ToInt32(limit)), maxEvents)}
+	return &scan{Service: s, LogRange: r, group: x, after: logsfsm.LogStart, most: cmp.Or(int(aws.ToInt32(limit)), maxEvents)}
 }
 
 // GetLogEvents returns a page of one stream's events. At the end of the stream, it returns the token that it was given.
@@ -83,8 +83,8 @@ func (s *Service) GetLogEvents(ctx context.Context, c *principal.Caller, in *sdk
 }
 
 // edges returns the positions from which to read against the scan's direction, and along it.
-func (s *scan) edges() (against, along fsm.LogPosition) {
-	if s.after != fsm.LogStart {
+func (s *scan) edges() (against, along logsfsm.LogPosition) {
+	if s.after != logsfsm.LogStart {
 		against, along = s.after, s.after
 		against.Index++
 	}
@@ -137,12 +137,4 @@ func (s *scan) filteredOut(e found) types.FilteredLogEvent {
 		EventId: aws.String(fmt.Sprintf("%020d%020d%016d", at.Time, at.Batch, at.Index)), LogStreamName: &e.batch.Stream,
 		Timestamp: &e.Time, Message: &e.Message, IngestionTime: &e.batch.Ingested,
 	}
-}
-
-func parsePattern(text string) (pattern.Pattern, error) {
-	p, err := pattern.Parse(text)
-	if err != nil {
-		return nil, invalid("Invalid filter pattern: %v.", err)
-	}
-	return p, nil
 }

@@ -7,13 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs/types"
 
 	"hive/ec2/ec2test"
-	"hive/fsm"
+	"hive/service/logs/logsfsm"
 )
 
 // get follows the tokens of a stream in one direction until one repeats. It returns the messages, oldest first, and that token.
@@ -52,13 +53,13 @@ func TestEveryQueryReturnsWhatASortedListHas(t *testing.T) {
 		if all = append(all, events...); batch == 30 {
 			x, err := r.service.group(ec2test.Alice, app, nil)
 			r.NoError(err)
-			r.index.Split(fsm.LogObject(x.ID))
+			r.index.Split(logsfsm.LogObject(x.ID))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b types.InputLogEvent) int { return cmp.Compare(*a.Timestamp, *b.Timestamp) })
 	for round := range 40 {
 		if round == 20 {
-			r.service.limits = limits{indexPage: 3}
+			r.service.limits = limits{indexPage: 3, matchFor: time.Minute}
 		}
 		from := random.IntN(len(all))
 		start, end, limit := all[from].Timestamp, all[from+random.IntN(len(all)-from)].Timestamp, aws.Int32(5+random.Int32N(60))
@@ -90,7 +91,7 @@ func TestAQueryReadsOnlyTheBatchesOfItsRange(t *testing.T) {
 	r.equal(r.filter(sdk.FilterLogEventsInput{StartTime: aws.Int64(noon - 100*60_000 + 1), EndTime: aws.Int64(noon - 99*60_000)}), "[later 99]")
 	newest, err := r.GetLogEvents(t.Context(), &sdk.GetLogEventsInput{LogGroupName: app, LogStreamName: aws.String("b"), Limit: aws.Int32(2)})
 	r.NoError(err)
-	r.equal([]any{*newest.Events[0].Message, r.blobs.reads.Load()}, "[1 3]")
+	r.equal([]any{*newest.Events[0].Message, r.blobs.Reads.Load()}, "[1 3]")
 }
 
 func TestATokenFollowsAStreamAndAPageHasOneMiB(t *testing.T) {

@@ -6,9 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"net/http/httptest"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -29,6 +27,8 @@ import (
 	"hive/service/cloudwatch/points"
 	"hive/service/iam/actions"
 	"hive/service/kms/keystore"
+	"hive/service/logs/logsfsm"
+	"hive/service/servicetest"
 )
 
 // rig has the log group "app", and permits everything. Package node tests permissions and KMS keys.
@@ -37,7 +37,7 @@ type rig struct {
 	*sdk.Client
 	service *Service
 	index   *indextest.Index
-	blobs   blobs
+	blobs   servicetest.Blobs
 	points  []points.Point
 
 	passed, doubted atomic.Int64 // ms; the expiry clock lags by doubted
@@ -47,25 +47,6 @@ var app = aws.String("app")
 
 // noon is when the rig's clock starts, in Unix ms.
 var noon = time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC).UnixMilli()
-
-type blobs struct {
-	sync.Map
-	reads atomic.Int64
-}
-
-func (b *blobs) Write(_ context.Context, _ string, r io.Reader, size int64) (fsm.BlobRef, []fsm.Owed, error) {
-	ref := fsm.BlobRef{ID: fsm.BlobID([]byte(rand.Text())), Size: size}
-	data, err := io.ReadAll(r)
-	b.Store(ref.ID, data)
-	return ref, nil, err
-}
-
-func (b *blobs) Read(_ context.Context, ref fsm.BlobRef, _, _ int64) (io.ReadCloser, error) {
-	b.reads.Add(1)
-	stored, _ := b.Load(ref.ID)
-	data, _ := stored.([]byte)
-	return io.NopCloser(bytes.NewReader(data)), nil
-}
 
 func newRig(t *testing.T) *rig {
 	t.Parallel()
@@ -79,13 +60,13 @@ func newRig(t *testing.T) *rig {
 	env.ExpiryClock = func() time.Time { return time.UnixMilli(noon + r.passed.Load() - r.doubted.Load()) }
 	env.Keys = keystore.New(keystore.Config{Group: r.Group, Sealer: box, Clock: env.Clock, Rand: rand.Reader})
 	r.service = New(Config{
-		Env: env, Router: r.index.Elsewhere(), Blobs: &r.blobs,
+		Env: env, Router: r.index.Elsewhere(), Blobs: &r.blobs, Charge: servicetest.NoQuota,
 		PutMetrics: func(_ context.Context, all []points.Point) error { r.points = append(r.points, all...); return nil },
 	})
 	server := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
 		Services: []awsd.Service{{
-			API: logsapi.API(), Handlers: logsapi.Bind(r.service), Access: actions.New(ec2test.Region, r.Group.View).Access("logs"),
+			API: logsapi.API(), Handlers: logsapi.Bind(r.service), Access: actions.New(ec2test.Region, r.Group.View, permissions).Access("logs"),
 		}},
 	})))
 	t.Cleanup(server.Close)
@@ -155,7 +136,7 @@ func (r *rig) stored() (blobs, groups int) {
 		for range fsm.KeyedBlobsFrom(v, "") {
 			blobs++
 		}
-		for range fsm.LogGroupsAfter(v, "") {
+		for range logsfsm.LogGroupsAfter(v, "") {
 			groups++
 		}
 		return nil

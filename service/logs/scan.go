@@ -8,7 +8,9 @@ import (
 
 	"hive/fsm"
 	"hive/index"
+	"hive/internal/budget"
 	"hive/internal/supervise"
+	"hive/service/logs/logsfsm"
 	"hive/service/logs/pattern"
 )
 
@@ -16,9 +18,10 @@ import (
 type limits struct {
 	indexPage int           // batches that one read of the index examines
 	readFor   time.Duration // after which a page ends as soon as it has made progress
+	matchFor  time.Duration // for which patterns can run on one batch
 }
 
-var usualLimits = limits{indexPage: 256, readFor: 2 * time.Second}
+var usualLimits = limits{indexPage: 256, readFor: 2 * time.Second, matchFor: 5 * time.Second}
 
 const (
 	maxEvents = 10_000
@@ -29,30 +32,30 @@ const (
 // found is an event of a page.
 type found struct {
 	event
-	at    fsm.LogPosition // oriented
-	batch *fsm.LogBatch
+	at    logsfsm.LogPosition // oriented
+	batch *logsfsm.LogBatch
 }
 
 // scan merges the batches of a range into one page of events. All of its positions are oriented.
 type scan struct {
 	*Service
-	fsm.LogRange
-	group  *fsm.LogGroup
-	after  fsm.LogPosition // the page begins above it
-	filter pattern.Pattern // may be nil
+	logsfsm.LogRange
+	group  *logsfsm.LogGroup
+	after  logsfsm.LogPosition // the page begins above it
+	filter *pattern.Pattern    // may be nil
 	most   int
 
-	page []found          // the first events among those that have been read
-	end  *fsm.LogPosition // once it is set, the page has all events up to it and no others
+	page []found              // the first events among those that have been read
+	end  *logsfsm.LogPosition // once it is set, the page has all events up to it and no others
 }
 
 type batchesRequest struct {
-	Range fsm.LogRange
-	After fsm.LogPosition
+	Range logsfsm.LogRange
+	After logsfsm.LogPosition
 	Most  int
 }
 
-var batchesQuery = index.NewQuery("logs.batches", func(v *fsm.View, req batchesRequest) (fsm.LogBatchPage, error) {
+var batchesQuery = index.NewQuery("logs.batches", func(v *fsm.View, req batchesRequest) (logsfsm.LogBatchPage, error) {
 	return req.Range.Batches(v, req.After, req.Most)
 })
 
@@ -65,7 +68,7 @@ func (s *scan) run(ctx context.Context) error {
 		s.Start = max(s.Start, at)
 	}
 	began, wave := time.Now(), 1
-	for listed := (fsm.LogBatchPage{More: true, Next: fsm.LogStart}); listed.More; {
+	for listed := (logsfsm.LogBatchPage{More: true, Next: logsfsm.LogStart}); listed.More; {
 		var err error
 		if listed, err = ask(ctx, s.Service, s.Group, batchesQuery, batchesRequest{s.LogRange, listed.Next, s.limits.indexPage}); err != nil {
 			return err
@@ -88,7 +91,7 @@ func (s *scan) run(ctx context.Context) error {
 }
 
 // endsBefore reports whether the page is complete, given that no unread batch has an event at or below reach.
-func (s *scan) endsBefore(reach fsm.LogPosition, began time.Time) bool {
+func (s *scan) endsBefore(reach logsfsm.LogPosition, began time.Time) bool {
 	if s.end != nil && s.end.Compare(reach) <= 0 {
 		return true
 	}
@@ -102,17 +105,22 @@ func (s *scan) endsBefore(reach fsm.LogPosition, began time.Time) bool {
 
 func (s *scan) isBeyond(e found) bool { return s.end != nil && e.at.Compare(*s.end) > 0 }
 
-func (s *scan) read(ctx context.Context, batches []fsm.StoredLogBatch) error {
+func (s *scan) read(ctx context.Context, batches []logsfsm.StoredLogBatch) error {
 	matches, reads := make([][]found, len(batches)), supervise.NewGroup()
 	for i := range batches {
 		b := &batches[i]
-		if s.Backward && s.isBeyond(found{at: s.Orient(fsm.LogPosition{Time: b.Last, Batch: math.MaxInt64})}) {
+		if s.Backward && s.isBeyond(found{at: s.Orient(logsfsm.LogPosition{Time: b.Last, Batch: math.MaxInt64})}) {
 			continue // its Reach is only that of its class
 		}
 		reads.Go(func() error {
 			events, err := s.load(ctx, s.group, b)
-			matches[i] = s.matching(&b.LogBatch, events)
-			return err
+			if err != nil {
+				return err
+			}
+			return s.evaluate(ctx, s.group.Account, func(m *budget.Meter) error {
+				matches[i] = s.matching(m, &b.LogBatch, events)
+				return nil
+			})
 		})
 	}
 	if err := reads.Wait(); err != nil {
@@ -130,14 +138,14 @@ func (s *scan) read(ctx context.Context, batches []fsm.StoredLogBatch) error {
 	return nil
 }
 
-func (s *scan) matching(b *fsm.LogBatch, events []event) (all []found) {
+func (s *scan) matching(m *budget.Meter, b *logsfsm.LogBatch, events []event) (all []found) {
 	for i, e := range events {
-		x := found{e, s.Orient(fsm.LogPosition{Time: e.Time, Batch: int64(b.Number), Index: int64(i)}), b}
+		x := found{e, s.Orient(logsfsm.LogPosition{Time: e.Time, Batch: int64(b.Number), Index: int64(i)}), b}
 		if e.Time < s.Start || e.Time > s.End || x.at.Compare(s.after) <= 0 || s.isBeyond(x) {
 			continue
 		}
 		if s.filter != nil {
-			if _, ok := s.filter.Match(pattern.NewEvent(e.Message)); !ok {
+			if _, ok := s.filter.Match(pattern.NewEvent(m, e.Message)); !ok {
 				continue
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"hive/awsd/operation"
 	"hive/fsm"
 	"hive/index"
+	"hive/service/logs/logsfsm"
 )
 
 const maxStreams = 1_000_000
@@ -25,7 +26,7 @@ func (s *Service) CreateLogStream(
 ) (*sdk.CreateLogStreamOutput, error) {
 	x, err := s.group(c, in.LogGroupName, nil)
 	if err == nil {
-		err = s.propose(ctx, x.ID, &fsm.CreateLogStream{Group: x.ID, Name: *in.LogStreamName, Now: s.now(), Limit: maxStreams})
+		err = s.propose(ctx, x.ID, &logsfsm.CreateLogStream{Group: x.ID, Name: *in.LogStreamName, Now: s.now(), Limit: maxStreams})
 	}
 	return &sdk.CreateLogStreamOutput{}, translate(err)
 }
@@ -36,17 +37,20 @@ func (s *Service) DeleteLogStream(
 ) (*sdk.DeleteLogStreamOutput, error) {
 	x, err := s.group(c, in.LogGroupName, nil)
 	if err = cmp.Or(err, checkUnprotected(&x)); err == nil {
-		err = s.propose(ctx, x.ID, &fsm.DeleteLogStream{Group: x.ID, Name: *in.LogStreamName})
+		err = s.propose(ctx, x.ID, &logsfsm.DeleteLogStream{Group: x.ID, Name: *in.LogStreamName})
+	}
+	if err == nil {
+		s.sweepBriefly(ctx, &x)
 	}
 	return &sdk.DeleteLogStreamOutput{}, translate(err)
 }
 
-var streamsQuery = index.NewQuery("logs.streams", func(v *fsm.View, l fsm.LogStreamListing) ([]fsm.LogStream, error) {
+var streamsQuery = index.NewQuery("logs.streams", func(v *fsm.View, l logsfsm.LogStreamListing) ([]logsfsm.LogStream, error) {
 	return l.Read(v)
 })
 
-func (s *Service) checkStream(ctx context.Context, x *fsm.LogGroup, name string) error {
-	first, err := ask(ctx, s, x.ID, streamsQuery, fsm.LogStreamListing{Group: x.ID, Prefix: name, Most: 1})
+func (s *Service) checkStream(ctx context.Context, x *logsfsm.LogGroup, name string) error {
+	first, err := ask(ctx, s, x.ID, streamsQuery, logsfsm.LogStreamListing{Group: x.ID, Prefix: name, Most: 1})
 	if err == nil && (len(first) == 0 || first[0].Name != name) {
 		return errNoStream
 	}
@@ -69,12 +73,12 @@ func (s *Service) DescribeLogStreams(
 	if err != nil {
 		return nil, err
 	}
-	all, err := ask(ctx, s, x.ID, streamsQuery, fsm.LogStreamListing{
+	all, err := ask(ctx, s, x.ID, streamsQuery, logsfsm.LogStreamListing{
 		Group: x.ID, Prefix: aws.ToString(in.LogStreamNamePrefix), ByTime: byTime, Descending: aws.ToBool(in.Descending),
 		After: page.After, Most: page.Max + 1,
 	})
-	all, next := operation.Cut(operation.Page{Max: page.Max}, all, func(x fsm.LogStream) string { return x.Order(byTime) })
-	return &sdk.DescribeLogStreamsOutput{NextToken: next, LogStreams: operation.Each(all, func(stream fsm.LogStream) types.LogStream {
+	all, next := operation.Cut(operation.Page{Max: page.Max}, all, func(x logsfsm.LogStream) string { return x.Order(byTime) })
+	return &sdk.DescribeLogStreamsOutput{NextToken: next, LogStreams: operation.Each(all, func(stream logsfsm.LogStream) types.LogStream {
 		out := types.LogStream{
 			LogStreamName: &stream.Name, Arn: aws.String(s.arn(&x) + ":log-stream:" + stream.Name), CreationTime: &stream.Created,
 		}

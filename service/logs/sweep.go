@@ -10,21 +10,25 @@ import (
 	"hive/fsm"
 	"hive/index"
 	"hive/internal/reconcile"
+	"hive/service/logs/logsfsm"
 )
 
 // sweepEvery only decides when space is freed: reads already hide what has expired or been deleted.
 const sweepEvery = 10 * time.Minute
 
+// sweepAfter is the delay after a log group has changed, because its account may be waiting for the space.
+const sweepAfter = 5 * time.Second
+
 func (s *Service) sweeper() reconcile.Loop {
-	loop := s.cfg.Controller("logs-sweeper", s.sweep)
-	loop.Interval = sweepEvery
+	loop := s.cfg.Controller("logs-sweeper", s.sweep, logsfsm.LogGroups)
+	loop.Interval, loop.Debounce = sweepEvery, sweepAfter
 	return loop
 }
 
 const surveyPage = 1000
 
-var surveyQuery = index.NewQuery("logs.survey", func(v *fsm.View, after fsm.LogGroupID) (page []fsm.LogGroupID, _ error) {
-	for id := range fsm.LogGroupsAfter(v, after) {
+var surveyQuery = index.NewQuery("logs.survey", func(v *fsm.View, after logsfsm.LogGroupID) (page []logsfsm.LogGroupID, _ error) {
+	for id := range logsfsm.LogGroupsAfter(v, after) {
 		if page = append(page, id); len(page) == surveyPage {
 			break
 		}
@@ -33,10 +37,10 @@ var surveyQuery = index.NewQuery("logs.survey", func(v *fsm.View, after fsm.LogG
 })
 
 // survey returns the log groups that have records in the index. If an index group fails, it returns those of the others too.
-func (s *Service) survey(ctx context.Context) (all []fsm.LogGroupID, failed error) {
+func (s *Service) survey(ctx context.Context) (all []logsfsm.LogGroupID, failed error) {
 	var mu sync.Mutex // guards the results
-	err := s.cfg.Router.Each(ctx, fsm.LogSpan(), func(ctx context.Context, g index.Group) error {
-		for after := fsm.LogGroupID(""); ; {
+	err := s.cfg.Router.Each(ctx, logsfsm.LogSpan(), func(ctx context.Context, g index.Group) error {
+		for after := logsfsm.LogGroupID(""); ; {
 			limited, cancel := context.WithTimeout(ctx, operation.Deadline)
 			page, err := surveyQuery.Ask(limited, g, after)
 			cancel()
@@ -60,12 +64,12 @@ func (s *Service) sweep(ctx context.Context) error {
 	}
 	// The survey comes first. A group is created before its first stream, so one without a record has been deleted.
 	all, failed := s.survey(ctx)
-	commands := make([]fsm.ExpireLogs, len(all))
+	commands := make([]logsfsm.ExpireLogs, len(all))
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
 		for i, id := range all {
-			commands[i] = fsm.ExpireLogs{Group: id, All: true}
-			for _, x := range fsm.LogGroups.By(v, fsm.ByID, string(id)) {
-				commands[i] = fsm.ExpireLogs{Group: id, Before: s.retainedFrom(&x)}
+			commands[i] = logsfsm.ExpireLogs{Group: id, All: true}
+			for _, x := range logsfsm.LogGroups.By(v, fsm.ByID, string(id)) {
+				commands[i] = logsfsm.ExpireLogs{Group: id, Before: s.retainedFrom(&x)}
 			}
 		}
 		return nil
@@ -79,11 +83,11 @@ func (s *Service) sweep(ctx context.Context) error {
 	return failed
 }
 
-var expiredQuery = index.NewQuery("logs.expired", func(v *fsm.View, cmd *fsm.ExpireLogs) (bool, error) {
+var expiredQuery = index.NewQuery("logs.expired", func(v *fsm.View, cmd *logsfsm.ExpireLogs) (bool, error) {
 	return cmd.Check(v) == nil, nil
 })
 
-func (s *Service) expire(ctx context.Context, cmd *fsm.ExpireLogs) error {
+func (s *Service) expire(ctx context.Context, cmd *logsfsm.ExpireLogs) error {
 	for {
 		if more, err := ask(ctx, s, cmd.Group, expiredQuery, cmd); !more {
 			return err
@@ -92,5 +96,14 @@ func (s *Service) expire(ctx context.Context, cmd *fsm.ExpireLogs) error {
 		if err := s.propose(ctx, cmd.Group, cmd); err != nil && !errors.Is(err, fsm.ErrNotFound) {
 			return err
 		}
+	}
+}
+
+// sweepBriefly frees what it can of a deleted stream within a request. The sweeper does the rest.
+func (s *Service) sweepBriefly(ctx context.Context, x *logsfsm.LogGroup) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if err := s.expire(ctx, &logsfsm.ExpireLogs{Group: x.ID, Before: s.retainedFrom(x)}); err != nil {
+		s.cfg.Log.DebugContext(ctx, "deleted events are left to the sweeper", "group", x.ID, "err", err)
 	}
 }

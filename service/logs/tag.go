@@ -9,6 +9,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/logs/logsfsm"
 )
 
 func adding(tags map[string]string) operation.TagChange {
@@ -70,14 +71,14 @@ func (s *Service) tagsOf(c *principal.Caller, identifier *string) (map[string]st
 	return tags, err
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
-	for _, x := range fsm.LogGroups.Scan(v, fsm.LogGroupKey(owner, "")) {
+	for _, x := range logsfsm.LogGroups.Scan(v, logsfsm.LogGroupKey(owner, "")) {
 		visit(s.arn(&x), x.Tags)
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	if err := checkARN(arn); err != nil {
 		return err
@@ -86,7 +87,7 @@ func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, ch
 }
 
 func (s *Service) retag(ctx context.Context, c *principal.Caller, identifier string, change operation.TagChange) error {
-	return s.update(ctx, c, identifier, func(x *fsm.LogGroup) (err error) {
+	return s.update(ctx, c, identifier, func(x *logsfsm.LogGroup) (err error) {
 		x.Tags, err = s.steps.Retag(x.Tags, change)
 		return err
 	})

@@ -25,6 +25,14 @@ func New(cfg service.Env) *Service {
 	return &Service{cfg, operation.NewSteps(cfg.Control, rbinapi.API().Service, refusals)}
 }
 
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: rbinapi.API(), Handlers: rbinapi.Bind(s),
+		Tags: service.TagSources{"rbin": s},
+	}
+}
+
 var refusals = operation.Refusals{
 	operation.On(fsm.ErrLimit, fsm.KindQuota, exceeded(
 		"The account has reached the maximum number of retention rules: LIMIT. Contact your operator to request a"+

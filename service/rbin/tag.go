@@ -44,14 +44,14 @@ func (s *Service) ListTagsForResource(ctx context.Context, c *principal.Caller, 
 	return &sdk.ListTagsForResourceOutput{Tags: tagsOut(x.Tags)}, err
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
 	for _, x := range fsm.RetentionRules.By(v, fsm.ByAccount, string(owner)) {
 		visit(x.ARN(s.cfg.Region), x.Tags)
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	in := &sdk.TagResourceInput{ResourceArn: &arn, Tags: tagsOut(change.Add)}
 	if err := change.Validate(rbinapi.API(), "TagResource", in); err != nil {

@@ -14,10 +14,11 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 // followRetention starts or ends the automated backups of a DB instance, as its retention period says.
-func (s *Service) followRetention(d *fsm.Draft, db *fsm.DBInstance) error {
+func (s *Service) followRetention(d *fsm.Draft, db *rdsfsm.DBInstance) error {
 	if db.Config.Retention == 0 {
 		releaseBackups(d, db, false)
 	}
@@ -31,9 +32,9 @@ func (s *Service) followRetention(d *fsm.Draft, db *fsm.DBInstance) error {
 			return err
 		}
 	}
-	db.Backup = fsm.DBBackups.Is.Prefix + "-" + texts[0]
-	x := &fsm.DBBackup{
-		DBResource: fsm.DBResource{ID: db.Backup, Account: db.Account, Name: db.Backup, Created: s.now()},
+	db.Backup = rdsfsm.DBBackups.Is.Prefix + "-" + texts[0]
+	x := &rdsfsm.DBBackup{
+		DBResource: rdsfsm.DBResource{ID: db.Backup, Account: db.Account, Name: db.Backup, Created: s.now()},
 		Source:     db.Source(), Status: backupsActive,
 		Bucket: "hive-rds-" + texts[1], // tenants never see it, so none can take the name first
 	}
@@ -46,7 +47,7 @@ func (s *Service) followRetention(d *fsm.Draft, db *fsm.DBInstance) error {
 	return nil
 }
 
-func (s *Service) sealPassphrase(v *fsm.View, x *fsm.DBBackup, text string) (err error) {
+func (s *Service) sealPassphrase(v *fsm.View, x *rdsfsm.DBBackup, text string) (err error) {
 	data := []byte(text)
 	if id := x.Source.Config.Key; id != "" {
 		key, ok := fsm.CustomerKeys.Get(v, id)
@@ -61,7 +62,7 @@ func (s *Service) sealPassphrase(v *fsm.View, x *fsm.DBBackup, text string) (err
 	return err
 }
 
-func (s *Service) openPassphrase(v *fsm.View, x *fsm.DBBackup) (string, error) {
+func (s *Service) openPassphrase(v *fsm.View, x *rdsfsm.DBBackup) (string, error) {
 	if x.Passphrase == nil {
 		return "", nil
 	}
@@ -76,8 +77,8 @@ func (s *Service) openPassphrase(v *fsm.View, x *fsm.DBBackup) (string, error) {
 }
 
 // releaseBackups ends the automated backups of a DB instance. With retain they stay for its retention period.
-func releaseBackups(d *fsm.Draft, db *fsm.DBInstance, retain bool) {
-	x, ok := fsm.DBBackupByID(d.View(), db.Backup)
+func releaseBackups(d *fsm.Draft, db *rdsfsm.DBInstance, retain bool) {
+	x, ok := rdsfsm.DBBackupByID(d.View(), db.Backup)
 	if db.Backup = ""; !ok {
 		return
 	}
@@ -88,7 +89,7 @@ func releaseBackups(d *fsm.Draft, db *fsm.DBInstance, retain bool) {
 }
 
 // restoreWindow returns the times that can be restored, or zeros.
-func (s *Service) restoreWindow(x *fsm.DBBackup) (earliest, latest int64) {
+func (s *Service) restoreWindow(x *rdsfsm.DBBackup) (earliest, latest int64) {
 	if x.Latest == 0 {
 		return 0, 0
 	}
@@ -97,7 +98,7 @@ func (s *Service) restoreWindow(x *fsm.DBBackup) (earliest, latest int64) {
 }
 
 // findBackup returns the backups that exactly one of a DB instance's name, its resource ID and their own ARN selects.
-func (s *Service) findBackup(d *fsm.Draft, c *principal.Caller, name, resourceID, arn *string) (x *fsm.DBBackup, err error) {
+func (s *Service) findBackup(d *fsm.Draft, c *principal.Caller, name, resourceID, arn *string) (x *rdsfsm.DBBackup, err error) {
 	scope, selected := s.scope(c), aws.ToString(arn)
 	switch byName, byID := aws.ToString(name), aws.ToString(resourceID); {
 	case byName != "" && byID+selected == "":
@@ -109,7 +110,7 @@ func (s *Service) findBackup(d *fsm.Draft, c *principal.Caller, name, resourceID
 			return nil, bad("PointInTimeRestoreNotEnabled", "DB instance %s has no automated backups. Set its BackupRetentionPeriod.", db.Name)
 		}
 	case byID != "" && byName+selected == "":
-		newest, ok := fsm.DBBackupOf(d.View(), scope.Account, byID)
+		newest, ok := rdsfsm.DBBackupOf(d.View(), scope.Account, byID)
 		if selected = newest.Name; !ok {
 			return nil, backups.errMissing(byID)
 		}
@@ -126,8 +127,8 @@ func (s *Service) findBackup(d *fsm.Draft, c *principal.Caller, name, resourceID
 }
 
 // withSource gives active backups the present settings of their DB instance.
-func withSource(v *fsm.View, x *fsm.DBBackup) *fsm.DBBackup {
-	if db, ok := fsm.DBInstanceByID(v, x.Source.ID); ok && db.Backup == x.ID {
+func withSource(v *fsm.View, x *rdsfsm.DBBackup) *rdsfsm.DBBackup {
+	if db, ok := rdsfsm.DBInstanceByID(v, x.Source.ID); ok && db.Backup == x.ID {
 		x.Source = db.Source()
 	}
 	return x
@@ -139,12 +140,12 @@ func (s *Service) DescribeDBInstanceAutomatedBackups(
 ) (*sdk.DescribeDBInstanceAutomatedBackupsOutput, error) {
 	q := query{s.scope(c), in.DBInstanceAutomatedBackupsArn, in.Filters, in.Marker, in.MaxRecords}
 	q.restrict(map[string]*string{"db-instance-id": in.DBInstanceIdentifier, "dbi-resource-id": in.DbiResourceId})
-	match, err := filters[*fsm.DBBackup]{
-		"db-instance-id": func(x *fsm.DBBackup) []string {
-			return []string{x.Source.Name, q.scope.ARN(fsm.DBInstanceARN, x.Source.Name)}
+	match, err := filters[*rdsfsm.DBBackup]{
+		"db-instance-id": func(x *rdsfsm.DBBackup) []string {
+			return []string{x.Source.Name, q.scope.ARN(rdsfsm.DBInstanceARN, x.Source.Name)}
 		},
-		"dbi-resource-id": func(x *fsm.DBBackup) []string { return []string{x.Source.ID} },
-		"status":          func(x *fsm.DBBackup) []string { return []string{x.Status} },
+		"dbi-resource-id": func(x *rdsfsm.DBBackup) []string { return []string{x.Source.ID} },
+		"status":          func(x *rdsfsm.DBBackup) []string { return []string{x.Status} },
 	}.compile(q.filters)
 	if err != nil {
 		return nil, err
@@ -155,7 +156,7 @@ func (s *Service) DescribeDBInstanceAutomatedBackups(
 		if err != nil {
 			return err
 		}
-		var rows []*fsm.DBBackup
+		var rows []*rdsfsm.DBBackup
 		for _, x := range all {
 			if match(withSource(v, x)) {
 				rows = append(rows, x)
@@ -164,7 +165,7 @@ func (s *Service) DescribeDBInstanceAutomatedBackups(
 		if named := aws.ToString(in.DBInstanceIdentifier) + aws.ToString(in.DbiResourceId); rows == nil && named != "" {
 			return protocol.Errorf(http.StatusNotFound, backups.missingCode, "No automated backups of %.255s were found.", named)
 		}
-		rows, out.Marker, err = page(s, q, rows, func(x *fsm.DBBackup) string { return x.Name })
+		rows, out.Marker, err = page(s, q, rows, func(x *rdsfsm.DBBackup) string { return x.Name })
 		out.DBInstanceAutomatedBackups = operation.Each(rows, s.backupOut)
 		return err
 	})
@@ -191,14 +192,14 @@ func (s *Service) DeleteDBInstanceAutomatedBackup(
 	})
 }
 
-func (s *Service) backupOut(x *fsm.DBBackup) types.DBInstanceAutomatedBackup {
+func (s *Service) backupOut(x *rdsfsm.DBBackup) types.DBInstanceAutomatedBackup {
 	config, shape, scope := &x.Source.Config, &x.Source.Config.Shape, s.scopeOf(x.Account)
 	earliest, latest := s.restoreWindow(x)
 	return types.DBInstanceAutomatedBackup{
-		DBInstanceAutomatedBackupsArn: new(scope.ARN(fsm.DBBackupARN, x.Name)), Status: &x.Status, Region: &s.cfg.Region,
+		DBInstanceAutomatedBackupsArn: new(scope.ARN(rdsfsm.DBBackupARN, x.Name)), Status: &x.Status, Region: &s.cfg.Region,
 		RestoreWindow:         &types.RestoreWindow{EarliestTime: operation.Time(earliest), LatestTime: operation.Time(latest)},
 		BackupRetentionPeriod: &config.Retention, PreferredBackupWindow: &config.BackupWindow, BackupTarget: new(backupTarget),
-		DBInstanceIdentifier: &x.Source.Name, DBInstanceArn: new(scope.ARN(fsm.DBInstanceARN, x.Source.Name)),
+		DBInstanceIdentifier: &x.Source.Name, DBInstanceArn: new(scope.ARN(rdsfsm.DBInstanceARN, x.Source.Name)),
 		DbiResourceId: &x.Source.ID, InstanceCreateTime: operation.Time(x.Source.Created), TagList: tagsOut(x.Tags),
 		Engine: new(engineName), EngineVersion: &shape.Version, LicenseModel: new(licenseModel),
 		AllocatedStorage: &shape.Storage, StorageType: &shape.StorageType, Iops: nonZero(shape.IOPS),

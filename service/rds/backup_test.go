@@ -11,7 +11,8 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/internal/dbagent"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
 )
 
 // restorable has an agent report that the last hour can be restored.
@@ -112,7 +113,7 @@ func TestAFinalSnapshotFollowsTheGuestsEndAndKeepsItsKey(t *testing.T) {
 	if r.ok(r.service.pass(ctx, true)); r.Storage.Freezes != 0 {
 		t.Error("the snapshot was taken while the guest could still write")
 	}
-	r.wantHeld(fsm.DatabaseAccount, "1 images, 2 snapshots")
+	r.wantHeld(rdsfsm.Account, "1 images, 2 snapshots")
 	restore := &sdk.RestoreDBInstanceFromDBSnapshotInput{DBInstanceIdentifier: shop, DBSnapshotIdentifier: new("last")}
 	r.denyKey = true
 	r.fails("KMSKeyNotAccessibleFault")(r.RestoreDBInstanceFromDBSnapshot(ctx, restore))
@@ -159,7 +160,7 @@ func TestAnUnfinishedDBInstanceContinuesAfterTheRestoreOfItsCluster(t *testing.T
 					return
 				}
 				x.Status = stopping
-				r.edit(func(d *fsm.Draft) { r.NoError(fsm.SaveDBInstance(d, x)) })
+				r.edit(func(d *fsm.Draft) { r.NoError(rdsfsm.SaveDBInstance(d, x)) })
 				r.want("copy", stopped)
 				r.ok(r.StartDBInstance(t.Context(), &sdk.StartDBInstanceInput{DBInstanceIdentifier: new("copy")}))
 				r.want("copy", available)
@@ -167,8 +168,23 @@ func TestAnUnfinishedDBInstanceContinuesAfterTheRestoreOfItsCluster(t *testing.T
 					t.Errorf("after %d steps its volume is of the snapshot %q", steps, from)
 				}
 				r.remove("copy", sdk.DeleteDBInstanceInput{})
-				r.wantHeld(fsm.DatabaseAccount, "1 buckets, 1 images, 1 instances, 2 snapshots, 2 volumes") // nothing of the copy
+				r.wantHeld(rdsfsm.Account, "1 buckets, 1 images, 1 instances, 2 snapshots, 2 volumes") // nothing of the copy
 			}
 		})
 	}
+}
+
+func TestBackupsEndInTheMaintenanceWindow(t *testing.T) {
+	r := newRig(t)
+	r.create("shop")
+	r.restorable("shop")
+	for _, days := range []int32{0, 2, 0} { // the second takes the first back
+		r.ok(r.modify("shop", sdk.ModifyDBInstanceInput{BackupRetentionPeriod: &days}))
+		if db := r.want("shop", available); *db.BackupRetentionPeriod == 0 || (db.PendingModifiedValues.BackupRetentionPeriod != nil) != (days == 0) {
+			t.Errorf("after %d: %d days, pending %+v", days, *db.BackupRetentionPeriod, db.PendingModifiedValues)
+		}
+	}
+	r.wantHeld(ec2test.AliceID, "1 db-automated-backups, 1 db-instances, 1 db-subnet-groups, 1 network-interfaces")
+	r.Pass(time.Date(2030, 1, 6, 5, 1, 0, 0, time.UTC).Sub(r.Now()))
+	r.wantHeld(ec2test.AliceID, "1 db-instances, 1 db-subnet-groups, 1 network-interfaces")
 }

@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"hive/fsm"
-	"hive/internal/dbagent"
 	"hive/internal/pki"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
 )
 
 const (
@@ -17,7 +18,7 @@ const (
 )
 
 // renewedCertificate returns a new certificate for a guest's key, or "" if the present one will do.
-func (s *Service) renewedCertificate(ctx context.Context, x *fsm.DBInstance, seen *dbagent.Status) (string, error) {
+func (s *Service) renewedCertificate(ctx context.Context, x *rdsfsm.DBInstance, seen *dbagent.Status) (string, error) {
 	name, now := x.DNSName(s.cfg.Region), s.cfg.Clock()
 	have, err := x509.ParseCertificate(seen.Certificate)
 	if err == nil && have.VerifyHostname(name) == nil && have.NotBefore.Before(now) && have.NotAfter.Sub(now) > renewBefore {
@@ -27,7 +28,7 @@ func (s *Service) renewedCertificate(ctx context.Context, x *fsm.DBInstance, see
 	if err != nil {
 		return "", err
 	}
-	return s.cfg.Certificates.Certify(ctx, fsm.DatabaseAccount, name, key)
+	return s.cfg.Certificates.Certify(ctx, rdsfsm.Account, name, key)
 }
 
 // ServeHTTP serves the CA that signs the certificates of all DB instances. Clients may need it before they create one.
@@ -35,13 +36,13 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var ca fsm.AccountCA
 	var setUp bool
 	read := func(v *fsm.View) error {
-		_, setUp = fsm.AccountOf(v, fsm.DatabaseAccount)
-		ca, _ = fsm.AccountCAs.Get(v, fsm.DatabaseAccount)
+		_, setUp = fsm.AccountOf(v, rdsfsm.Account)
+		ca, _ = fsm.AccountCAs.Get(v, rdsfsm.Account)
 		return nil
 	}
 	err := s.cfg.Control.View(read)
 	if err == nil && setUp && ca.Certificate == nil {
-		if err = s.cfg.Certificates.CreateAuthority(r.Context(), fsm.DatabaseAccount); err == nil {
+		if err = s.cfg.Certificates.CreateAuthority(r.Context(), rdsfsm.Account); err == nil {
 			err = s.cfg.Control.View(read)
 		}
 	}

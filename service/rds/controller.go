@@ -5,15 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"strings"
 	"time"
 
-	"hive/awsd/auth/principal"
-	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/internal/reconcile"
 	"hive/internal/supervise"
 	"hive/service"
+	"hive/service/rds/rdsfsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 const (
@@ -46,13 +45,13 @@ func (s *Service) Controllers() []reconcile.Loop {
 			wait = busyInterval
 		}
 		return err
-	}, fsm.DBInstances, fsm.DBSnapshots, fsm.DBBackups, fsm.Secrets)
+	}, rdsfsm.DBInstances, rdsfsm.DBSnapshots, rdsfsm.DBBackups, secretsfsm.Secrets)
 	changing.Reset = func() { wait = service.ResyncInterval }
 	changing.Next, changing.Retry = func() time.Duration { return wait }, 3*busyInterval
 	steady := s.cfg.Controller("rds-steady", func(ctx context.Context) error {
 		_, err := s.pass(ctx, false)
 		return err
-	}, fsm.DBParameterGroups)
+	}, rdsfsm.DBParameterGroups)
 	return []reconcile.Loop{changing, steady, s.monitor()}
 }
 
@@ -70,19 +69,19 @@ func (s *Service) pass(ctx context.Context, busy bool) (n int, err error) {
 }
 
 func (s *Service) tasks(v *fsm.View) (all []task) {
-	for _, x := range fsm.DBInstances.Scan(v, "") {
+	for _, x := range rdsfsm.DBInstances.Scan(v, "") {
 		if x.Status != stopped {
-			secret, managed := fsm.Secrets.Get(v, fsm.SecretKey(x.Account, x.Secret))
+			secret, managed := secretsfsm.Secrets.Get(v, secretsfsm.SecretKey(x.Account, x.Secret))
 			busy := !settled(&x) || x.Status == available && managed && rotating(&secret)
 			all = append(all, instances.task(s, &x, x.Rev, busy, func(ctx context.Context) error { return s.tend(ctx, x.ID) }))
 		}
 	}
-	for _, x := range fsm.DBSnapshots.Scan(v, "") {
+	for _, x := range rdsfsm.DBSnapshots.Scan(v, "") {
 		if x.Status != available {
 			all = append(all, snapshots.task(s, &x, x.Rev, true, func(ctx context.Context) error { return s.tendSnapshot(ctx, &x) }))
 		}
 	}
-	for _, x := range fsm.DBBackups.Scan(v, "") {
+	for _, x := range rdsfsm.DBBackups.Scan(v, "") {
 		if x.Status == deleting || s.expired(&x) {
 			remove := func(ctx context.Context) error { return s.removeBackup(ctx, &x) }
 			all = append(all, backups.task(s, &x, x.Rev, x.Status == deleting, remove))
@@ -109,28 +108,11 @@ func runAll(ctx context.Context, tasks []task) error {
 	return errors.Join(group.Wait(), errors.Join(errs...))
 }
 
-// ask runs the operation that an input is for as fsm.DatabaseAccount.
-func ask[Out any](ctx context.Context, s *Service, handlers protocol.Handlers, in any) (*Out, error) {
-	name := strings.TrimSuffix(reflect.TypeOf(in).Elem().Name(), "Input")
-	answer, err := handlers[name](ctx, principal.RootOf(string(fsm.DatabaseAccount), s.cfg.Region), in)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	out, _ := answer.(*Out)
-	return out, nil
-}
-
-// call is ask for an operation whose output is not needed.
-func (s *Service) call(ctx context.Context, handlers protocol.Handlers, in any) error {
-	_, err := ask[struct{}](ctx, s, handlers, in)
-	return err
-}
-
 // update changes a DB instance, unless an operation has changed it since it was read.
-func (s *Service) update(ctx context.Context, read *fsm.DBInstance, change func(*fsm.Draft, *fsm.DBInstance) error) error {
+func (s *Service) update(ctx context.Context, read *rdsfsm.DBInstance, change func(*fsm.Draft, *rdsfsm.DBInstance) error) error {
 	var status string
 	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
-		x, ok := fsm.DBInstanceByID(d.View(), read.ID)
+		x, ok := rdsfsm.DBInstanceByID(d.View(), read.ID)
 		if status = read.Status; !ok || x.Revision != read.Revision || x.Status != read.Status {
 			return nil
 		}
@@ -139,7 +121,7 @@ func (s *Service) update(ctx context.Context, read *fsm.DBInstance, change func(
 			return err
 		}
 		status = x.Status
-		return fsm.SaveDBInstance(d, &x)
+		return rdsfsm.SaveDBInstance(d, &x)
 	})
 	if err == nil && status != read.Status {
 		s.cfg.Log.InfoContext(ctx, "DB instance changed its status", "account", read.Account, "name", read.Name, "status", status)

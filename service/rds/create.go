@@ -14,7 +14,8 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/internal/dbagent"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
 )
 
 var (
@@ -37,7 +38,7 @@ func (s *Service) CreateDBInstance(
 	if err != nil {
 		return nil, err
 	}
-	config := fsm.DBConfig{Database: aws.ToString(in.DBName), MasterUser: aws.ToString(in.MasterUsername), Port: 5432, Retention: 1}
+	config := rdsfsm.DBConfig{Database: aws.ToString(in.DBName), MasterUser: aws.ToString(in.MasterUsername), Port: 5432, Retention: 1}
 	if config.Shape.StorageType = "gp2"; aws.ToInt32(in.Iops) != 0 {
 		config.Shape.StorageType = "io1"
 	}
@@ -49,7 +50,7 @@ func (s *Service) CreateDBInstance(
 	case aws.ToString(in.KmsKeyId) != "" && !aws.ToBool(in.StorageEncrypted):
 		return nil, invalidCombination("KmsKeyId requires StorageEncrypted.")
 	}
-	out, err := s.create(ctx, c, *in.DBInstanceIdentifier, &o, func(d *fsm.Draft, k *keyUser, x *fsm.DBInstance) error {
+	out, err := s.create(ctx, c, *in.DBInstanceIdentifier, &o, func(d *fsm.Draft, k *keyUser, x *rdsfsm.DBInstance) error {
 		e, err := findEngine(d.View(), aws.ToString(in.EngineVersion), "")
 		x.Config = config
 		if x.Config.Shape.Version, x.Config.Arch = e.version, e.arch; err == nil && aws.ToBool(in.StorageEncrypted) {
@@ -62,7 +63,7 @@ func (s *Service) CreateDBInstance(
 
 // create records a new DB instance. origin sets its Config and Origin.
 func (s *Service) create(
-	ctx context.Context, c *principal.Caller, name string, o *options, origin func(*fsm.Draft, *keyUser, *fsm.DBInstance) error,
+	ctx context.Context, c *principal.Caller, name string, o *options, origin func(*fsm.Draft, *keyUser, *rdsfsm.DBInstance) error,
 ) (out *types.DBInstance, err error) {
 	err = s.changeWithKeys(ctx, c, func(d *fsm.Draft, k *keyUser) error {
 		x, err := s.newInstance(d, c, name, o)
@@ -85,14 +86,14 @@ func (s *Service) create(
 			return err
 		}
 		out = new(s.describe(d, x))
-		return fsm.SaveDBInstance(d, x)
+		return rdsfsm.SaveDBInstance(d, x)
 	})
 	return out, err
 }
 
-func (s *Service) newInstance(d *fsm.Draft, c *principal.Caller, name string, o *options) (x *fsm.DBInstance, err error) {
-	x = &fsm.DBInstance{
-		Origin: &fsm.DBOrigin{}, AutoUpgrade: true, CAName: caNames[0], Support: supportNames[0], Status: creating, Launch: 1, Revision: 1,
+func (s *Service) newInstance(d *fsm.Draft, c *principal.Caller, name string, o *options) (x *rdsfsm.DBInstance, err error) {
+	x = &rdsfsm.DBInstance{
+		Origin: &rdsfsm.DBOrigin{}, AutoUpgrade: true, CAName: caNames[0], Support: supportNames[0], Status: creating, Launch: 1, Revision: 1,
 	}
 	if x.DBResource, err = instances.newHead(s, d, fsm.AccountID(c.Account), name, o.Tags); err != nil {
 		return nil, err
@@ -106,7 +107,7 @@ func (s *Service) newInstance(d *fsm.Draft, c *principal.Caller, name string, o 
 }
 
 // inherit gives a restored DB instance the settings of its source.
-func inherit(v *fsm.View, k *keyUser, x *fsm.DBInstance, source fsm.DBConfig) error {
+func inherit(v *fsm.View, k *keyUser, x *rdsfsm.DBInstance, source rdsfsm.DBConfig) error {
 	x.Config = source
 	x.Config.Shape.MultiAZ = false
 	if _, err := findEngine(v, source.Shape.Version, source.Arch); err != nil {
@@ -123,7 +124,7 @@ func (s *Service) RestoreDBInstanceFromDBSnapshot(
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.create(ctx, c, *in.DBInstanceIdentifier, &o, func(d *fsm.Draft, k *keyUser, x *fsm.DBInstance) error {
+	out, err := s.create(ctx, c, *in.DBInstanceIdentifier, &o, func(d *fsm.Draft, k *keyUser, x *rdsfsm.DBInstance) error {
 		from, err := snapshots.read(d, s.scope(c), aws.ToString(in.DBSnapshotIdentifier))
 		if err != nil {
 			return err
@@ -149,7 +150,7 @@ func (s *Service) RestoreDBInstanceToPointInTime(
 	if aws.ToBool(in.UseLatestRestorableTime) == (in.RestoreTime != nil) {
 		return nil, invalidCombination("Specify either RestoreTime or UseLatestRestorableTime.")
 	}
-	out, err := s.create(ctx, c, *in.TargetDBInstanceIdentifier, &o, func(d *fsm.Draft, k *keyUser, x *fsm.DBInstance) error {
+	out, err := s.create(ctx, c, *in.TargetDBInstanceIdentifier, &o, func(d *fsm.Draft, k *keyUser, x *rdsfsm.DBInstance) error {
 		from, err := s.findBackup(d, c, in.SourceDBInstanceIdentifier, in.SourceDbiResourceId, in.SourceDBInstanceAutomatedBackupsArn)
 		if err != nil {
 			return err

@@ -11,32 +11,36 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 // DescribeDBInstances lists DB instances.
 func (s *Service) DescribeDBInstances(
 	ctx context.Context, c *principal.Caller, in *sdk.DescribeDBInstancesInput,
 ) (out *sdk.DescribeDBInstancesOutput, err error) {
-	none := func(*fsm.DBInstance) []string { return nil }
-	table := filters[*fsm.DBInstance]{
-		"db-instance-id":  func(x *fsm.DBInstance) []string { return []string{x.Name, s.scope(c).ARN(fsm.DBInstanceARN, x.Name)} },
-		"dbi-resource-id": func(x *fsm.DBInstance) []string { return []string{x.ID} },
-		"engine":          func(*fsm.DBInstance) []string { return []string{engineName} },
+	none := func(*rdsfsm.DBInstance) []string { return nil }
+	table := filters[*rdsfsm.DBInstance]{
+		"db-instance-id": func(x *rdsfsm.DBInstance) []string {
+			return []string{x.Name, s.scope(c).ARN(rdsfsm.DBInstanceARN, x.Name)}
+		},
+		"dbi-resource-id": func(x *rdsfsm.DBInstance) []string { return []string{x.ID} },
+		"engine":          func(*rdsfsm.DBInstance) []string { return []string{engineName} },
 		"db-cluster-id":   none, "domain": none,
 	}
 	out = &sdk.DescribeDBInstancesOutput{DBInstances: []types.DBInstance{}}
 	q := query{s.scope(c), in.DBInstanceIdentifier, in.Filters, in.Marker, in.MaxRecords}
-	out.Marker, err = instances.list(ctx, s, q, table, func(v *fsm.View, x *fsm.DBInstance) {
+	out.Marker, err = instances.list(ctx, s, q, table, func(v *fsm.View, x *rdsfsm.DBInstance) {
 		out.DBInstances = append(out.DBInstances, s.describe(fsm.NewDraft(v), x))
 	})
 	return out, err
 }
 
 // describe returns a DB instance as it is after the decision d.
-func (s *Service) describe(d *fsm.Draft, x *fsm.DBInstance) types.DBInstance {
+func (s *Service) describe(d *fsm.Draft, x *rdsfsm.DBInstance) types.DBInstance {
 	v := d.View()
 	n, _ := fsm.Interfaces.Drafted(d, x.Interface)
-	group, _ := fsm.DBSubnetGroups.Drafted(d, fsm.Key(string(x.Account), x.SubnetGroup))
+	group, _ := rdsfsm.DBSubnetGroups.Drafted(d, fsm.Key(string(x.Account), x.SubnetGroup))
 	config, shape := &x.Config, &x.Config.Shape
 	applied := "in-sync"
 	if x.NeedsReboot {
@@ -44,7 +48,7 @@ func (s *Service) describe(d *fsm.Draft, x *fsm.DBInstance) types.DBInstance {
 	}
 	out := types.DBInstance{
 		DBInstanceIdentifier: &x.Name, DbiResourceId: &x.ID, DBInstanceStatus: &x.Status, TagList: tagsOut(x.Tags),
-		DBInstanceArn: new(s.scopeOf(x.Account).ARN(fsm.DBInstanceARN, x.Name)), InstanceCreateTime: operation.Time(x.Created),
+		DBInstanceArn: new(s.scopeOf(x.Account).ARN(rdsfsm.DBInstanceARN, x.Name)), InstanceCreateTime: operation.Time(x.Created),
 		Engine: new(engineName), EngineVersion: &shape.Version, DBInstanceClass: &shape.Class, MultiAZ: &shape.MultiAZ,
 		AllocatedStorage: &shape.Storage, MaxAllocatedStorage: nonZero(x.MaxStorage), StorageType: &shape.StorageType,
 		Iops: nonZero(shape.IOPS), StorageThroughput: &shape.Throughput, PendingModifiedValues: pendingOut(x),
@@ -67,7 +71,7 @@ func (s *Service) describe(d *fsm.Draft, x *fsm.DBInstance) types.DBInstance {
 	if x.Origin == nil {
 		out.Endpoint = &types.Endpoint{Address: new(x.DNSName(s.cfg.Region)), Port: &config.Port}
 	}
-	if backup, ok := fsm.DBBackupByID(v, x.Backup); ok {
+	if backup, ok := rdsfsm.DBBackupByID(v, x.Backup); ok {
 		out.LatestRestorableTime = operation.Time(backup.Latest)
 	}
 	if x.Problem != "" {
@@ -77,7 +81,7 @@ func (s *Service) describe(d *fsm.Draft, x *fsm.DBInstance) types.DBInstance {
 }
 
 // zoneOf returns where a DB instance runs. After a failover that may be another zone than its subnet's.
-func zoneOf(v *fsm.View, x *fsm.DBInstance, n *fsm.Interface) string {
+func zoneOf(v *fsm.View, x *rdsfsm.DBInstance, n *fsm.Interface) string {
 	guest, _ := fsm.Instances.Get(v, n.Instance)
 	if host, ok := fsm.Members.Get(v, guest.Node); ok && x.Config.Shape.MultiAZ {
 		return host.Zone
@@ -92,22 +96,27 @@ func changed[T comparable](from, to T) *T {
 	return &to
 }
 
-func pendingOut(x *fsm.DBInstance) *types.PendingModifiedValues {
+func pendingOut(x *rdsfsm.DBInstance) *types.PendingModifiedValues {
 	from, to := x.Config.Shape, cmp.Or(x.Pending, &x.Config.Shape)
 	var password *string
 	if x.NewPassword {
 		password = new("****")
+	}
+	var retention *int32
+	if x.EndsBackups {
+		retention = new(int32)
 	}
 	return &types.PendingModifiedValues{
 		DBInstanceClass: changed(from.Class, to.Class), EngineVersion: changed(from.Version, to.Version),
 		MultiAZ: changed(from.MultiAZ, to.MultiAZ), AllocatedStorage: changed(from.Storage, to.Storage),
 		StorageType: changed(from.StorageType, to.StorageType), Iops: changed(from.IOPS, to.IOPS),
 		StorageThroughput: changed(from.Throughput, to.Throughput), MasterUserPassword: password,
+		BackupRetentionPeriod: retention,
 	}
 }
 
-func (s *Service) secretOut(d *fsm.Draft, x *fsm.DBInstance) *types.MasterUserSecret {
-	secret, ok := fsm.Secrets.Drafted(d, fsm.SecretKey(x.Account, x.Secret))
+func (s *Service) secretOut(d *fsm.Draft, x *rdsfsm.DBInstance) *types.MasterUserSecret {
+	secret, ok := secretsfsm.Secrets.Drafted(d, secretsfsm.SecretKey(x.Account, x.Secret))
 	if !ok {
 		return nil
 	}
@@ -120,6 +129,6 @@ func (s *Service) secretOut(d *fsm.Draft, x *fsm.DBInstance) *types.MasterUserSe
 	return &types.MasterUserSecret{SecretArn: &secret.ARN, KmsKeyId: new(s.secretKeyARN(d.View(), &secret)), SecretStatus: &status}
 }
 
-func rotating(x *fsm.Secret) bool {
-	return x.Staged(fsm.StagePending) != nil || x.Rotation.Requested != ""
+func rotating(x *secretsfsm.Secret) bool {
+	return x.Staged(secretsfsm.StagePending) != nil || x.Rotation.Requested != ""
 }

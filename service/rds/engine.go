@@ -14,6 +14,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/ec2/instancetype"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 // What every DB instance reports.
@@ -34,7 +35,7 @@ type engine struct {
 
 // engines returns the images, the newest version first.
 func engines(v *fsm.View) (all []engine) {
-	for _, image := range fsm.Images.By(v, fsm.ByAccount, string(fsm.DatabaseAccount)) {
+	for _, image := range fsm.Images.By(v, fsm.ByAccount, string(rdsfsm.Account)) {
 		if parts := strings.Split(image.Name, "/"); len(parts) == 4 && parts[0] == engineName && stored(v, image) {
 			all = append(all, engine{parts[1], image.Arch, image.ID, image.Created})
 		}

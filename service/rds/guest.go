@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"net"
@@ -16,29 +15,28 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/internal/dbagent"
+	"hive/service/managed"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
 )
 
 const (
-	rootDevice = "/dev/xvda"
 	dataDevice = "/dev/sdf"
 	ownerTag   = "db-resource-id"
 )
 
 // site is a DB instance with what runs it.
 type site struct {
-	*fsm.DBInstance
+	*rdsfsm.DBInstance
 	guest   fsm.Instance // zero if it has none
 	volume  fsm.Volume   // likewise
 	growing bool         // the guest does not see the volume's new size yet
 }
 
-func siteOf(v *fsm.View, x *fsm.DBInstance) site {
-	n, _ := fsm.Interfaces.Get(v, x.Interface)
-	out := site{DBInstance: x}
-	out.guest, _ = fsm.Instances.Get(v, n.Instance)
+func siteOf(v *fsm.View, x *rdsfsm.DBInstance) site {
+	out := site{DBInstance: x, guest: managed.GuestOf(v, x.Interface)}
 	if out.volume, _ = fsm.Volumes.Get(v, x.Volume); x.Volume == "" { // its creation may not be recorded yet
-		for _, volume := range fsm.Volumes.By(v, fsm.ByAccount, string(fsm.DatabaseAccount)) {
+		for _, volume := range fsm.Volumes.By(v, fsm.ByAccount, string(rdsfsm.Account)) {
 			if slices.Contains(fsm.TagsOf(v, string(volume.ID)), fsm.Tag{Key: ownerTag, Value: x.ID}) {
 				out.volume = volume
 			}
@@ -58,7 +56,7 @@ func (x site) outdated() bool {
 func (s *Service) tend(ctx context.Context, id string) error {
 	var x site
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
-		if db, ok := fsm.DBInstanceByID(v, id); ok {
+		if db, ok := rdsfsm.DBInstanceByID(v, id); ok {
 			x = siteOf(v, &db)
 		}
 		return nil
@@ -67,15 +65,14 @@ func (s *Service) tend(ctx context.Context, id string) error {
 		return err
 	}
 	ending := x.Status == stopping || x.Status == deleting
+	if waits, err := s.account().Retire(ctx, &x.guest, !ending && !x.outdated()); waits {
+		return err
+	}
 	switch {
-	case x.guest.State == fsm.InstanceShuttingDown:
-		return nil
-	case x.guest.ID != "" && (ending || x.outdated() || x.guest.State == fsm.InstanceStopped):
-		return s.call(ctx, s.cfg.Compute, &ec2.TerminateInstancesInput{InstanceIds: []string{string(x.guest.ID)}})
 	case x.Status == deleting:
 		return s.remove(ctx, x)
 	case x.Status == stopping:
-		return s.update(ctx, x.DBInstance, func(_ *fsm.Draft, x *fsm.DBInstance) error { x.Status, x.Problem = stopped, ""; return nil })
+		return s.update(ctx, x.DBInstance, func(_ *fsm.Draft, x *rdsfsm.DBInstance) error { x.Status, x.Problem = stopped, ""; return nil })
 	case x.Volume == "":
 		return s.blame(ctx, x, s.createVolume(ctx, x))
 	case x.guest.ID == "":
@@ -83,7 +80,7 @@ func (s *Service) tend(ctx context.Context, id string) error {
 	case x.guest.State != fsm.InstanceRunning:
 		return nil
 	case x.volume.Attachment == nil:
-		return s.blame(ctx, x, s.call(ctx, s.cfg.Compute, &ec2.AttachVolumeInput{
+		return s.blame(ctx, x, s.account().Call(ctx, &ec2.AttachVolumeInput{
 			VolumeId: new(string(x.Volume)), InstanceId: new(string(x.guest.ID)), Device: new(dataDevice),
 		}))
 	}
@@ -105,7 +102,7 @@ func (s *Service) blame(ctx context.Context, x site, cause error) error {
 	default:
 		return cause
 	}
-	return s.update(ctx, x.DBInstance, func(_ *fsm.Draft, x *fsm.DBInstance) error { x.Status, x.Problem = status, problem; return nil })
+	return s.update(ctx, x.DBInstance, func(_ *fsm.Draft, x *rdsfsm.DBInstance) error { x.Status, x.Problem = status, problem; return nil })
 }
 
 func (x site) tags(kind types.ResourceType) []types.TagSpecification {
@@ -116,7 +113,7 @@ func (x site) tags(kind types.ResourceType) []types.TagSpecification {
 
 func (s *Service) createVolume(ctx context.Context, x site) error {
 	if x.volume.ID != "" {
-		return s.update(ctx, x.DBInstance, func(_ *fsm.Draft, db *fsm.DBInstance) error { db.Volume = x.volume.ID; return nil })
+		return s.update(ctx, x.DBInstance, func(_ *fsm.Draft, db *rdsfsm.DBInstance) error { db.Volume = x.volume.ID; return nil })
 	}
 	shape := volumeShape(x.Config.Shape)
 	in := &ec2.CreateVolumeInput{
@@ -125,11 +122,11 @@ func (s *Service) createVolume(ctx context.Context, x site) error {
 		Encrypted: new(x.Config.KeyName != ""), KmsKeyId: nonZero(string(x.Config.Key)),
 	}
 	err := s.cfg.Control.View(func(v *fsm.View) error {
-		from, _ := fsm.DBSnapshotByID(v, x.Origin.Snapshot)
+		from, _ := rdsfsm.DBSnapshotByID(v, x.Origin.Snapshot)
 		in.SnapshotId = nonZero(string(from.Snapshot))
 		return nil
 	})
-	return cmp.Or(err, s.call(ctx, s.cfg.Compute, in))
+	return cmp.Or(err, s.account().Call(ctx, in))
 }
 
 // resized reports whether the volume has the shape of its DB instance.
@@ -144,12 +141,11 @@ func (s *Service) modifyVolume(ctx context.Context, x site) error {
 		return nil
 	}
 	want := volumeShape(x.Config.Shape)
-	return s.call(ctx, s.cfg.Compute, &ec2.ModifyVolumeInput{
+	return s.account().Call(ctx, &ec2.ModifyVolumeInput{
 		VolumeId: new(string(x.Volume)), VolumeType: types.VolumeType(want.Type), Size: want.Size, Iops: want.IOPS, Throughput: want.Throughput,
 	})
 }
 
-// launch needs no client token: only one instance can have the interface.
 func (s *Service) launch(ctx context.Context, x site) error {
 	var e engine
 	err := s.cfg.Control.View(func(v *fsm.View) (err error) {
@@ -163,11 +159,8 @@ func (s *Service) launch(ctx context.Context, x site) error {
 	if err := errors.Join(err, noType, noToken, noBoot); err != nil {
 		return err
 	}
-	return s.call(ctx, s.cfg.Compute, &ec2.RunInstancesInput{
-		ImageId: new(string(e.image)), InstanceType: types.InstanceType(t.Name), MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
-		UserData: new(base64.StdEncoding.EncodeToString(boot)), TagSpecifications: x.tags(types.ResourceTypeInstance),
-		NetworkInterfaces:   []types.InstanceNetworkInterfaceSpecification{{NetworkInterfaceId: new(string(x.Interface)), DeviceIndex: aws.Int32(0)}},
-		BlockDeviceMappings: []types.BlockDeviceMapping{{DeviceName: new(rootDevice), Ebs: &types.EbsBlockDevice{Encrypted: new(true)}}}, // it has the TLS key
+	return s.account().Launch(ctx, managed.Guest{
+		Image: e.image, Type: t.Name, Interface: x.Interface, UserData: boot, Tags: x.tags(types.ResourceTypeInstance),
 	})
 }
 
@@ -175,21 +168,21 @@ func (s *Service) launch(ctx context.Context, x site) error {
 func (s *Service) remove(ctx context.Context, x site) error {
 	var waits bool
 	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
-		waits = slices.ContainsFunc(snapshots.ofAccount(d.View(), x.Account), func(snapshot *fsm.DBSnapshot) bool {
+		waits = slices.ContainsFunc(snapshots.ofAccount(d.View(), x.Account), func(snapshot *rdsfsm.DBSnapshot) bool {
 			return snapshot.Source.ID == x.ID && snapshot.Status == creating
 		})
-		db, ok := fsm.DBInstanceByID(d.View(), x.ID)
+		db, ok := rdsfsm.DBInstanceByID(d.View(), x.ID)
 		if n, _ := fsm.Interfaces.Read(d, x.Interface); ok && !waits && x.volume.ID == "" && n.Instance == "" {
 			removeSecret(d, &db)
 			fsm.Interfaces.Remove(d, db.Interface)
-			fsm.DBInstances.Remove(d, db.Key())
+			rdsfsm.DBInstances.Remove(d, db.Key())
 		}
 		return nil
 	})
 	if err != nil || waits || x.volume.ID == "" {
 		return err
 	}
-	return s.call(ctx, s.cfg.Compute, &ec2.DeleteVolumeInput{VolumeId: new(string(x.volume.ID))})
+	return s.account().Call(ctx, &ec2.DeleteVolumeInput{VolumeId: new(string(x.volume.ID))})
 }
 
 func (s *Service) agentOf(x site) (dbagent.Client, error) {

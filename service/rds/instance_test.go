@@ -16,7 +16,8 @@ import (
 	"hive/ec2/ec2test"
 	"hive/ec2/scheduler"
 	"hive/fsm"
-	"hive/internal/dbagent"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
 )
 
 const (
@@ -97,7 +98,7 @@ func TestADBInstanceIsStoppedStartedAndDeletedWithoutRemains(t *testing.T) {
 	r.fails(combination)(r.DeleteDBInstance(ctx, &sdk.DeleteDBInstanceInput{DBInstanceIdentifier: shop}))
 	r.ok(r.DeleteDBInstance(ctx, remove))
 	r.wantHeld(ec2test.AliceID, "1 db-subnet-groups")
-	r.wantHeld(fsm.DatabaseAccount, onlyImage)
+	r.wantHeld(rdsfsm.Account, onlyImage)
 }
 
 func TestADeletionAtAnyStepOfACreationLeavesNothing(t *testing.T) {
@@ -108,8 +109,8 @@ func TestADeletionAtAnyStepOfACreationLeavesNothing(t *testing.T) {
 			r.ok(r.service.pass(t.Context(), true))
 			r.actAsNodes()
 		}
-		r.edit(func(d *fsm.Draft) { fsm.DeleteDatabases(d, ec2test.AliceID) })
-		r.wantHeld(fsm.DatabaseAccount, onlyImage)
+		r.edit(func(d *fsm.Draft) { fsm.RetireOf(d, ec2test.AliceID) })
+		r.wantHeld(rdsfsm.Account, onlyImage)
 	}
 }
 
@@ -132,10 +133,10 @@ func TestNoTenantReachesTheGuestOrAnothersDatabase(t *testing.T) {
 
 	scope := r.service.scope(alice)
 	r.fails("DBSnapshotNotFound")(r.bob.RestoreDBInstanceFromDBSnapshot(ctx, &sdk.RestoreDBInstanceFromDBSnapshotInput{
-		DBInstanceIdentifier: shop, DBSnapshotIdentifier: new(scope.ARN(fsm.DBSnapshotARN, "shop")),
+		DBInstanceIdentifier: shop, DBSnapshotIdentifier: new(scope.ARN(rdsfsm.DBSnapshotARN, "shop")),
 	}))
 	for _, in := range []sdk.RestoreDBInstanceToPointInTimeInput{
-		{SourceDbiResourceId: &x.ID}, {SourceDBInstanceAutomatedBackupsArn: new(scope.ARN(fsm.DBBackupARN, x.Backup))},
+		{SourceDbiResourceId: &x.ID}, {SourceDBInstanceAutomatedBackupsArn: new(scope.ARN(rdsfsm.DBBackupARN, x.Backup))},
 	} {
 		in.TargetDBInstanceIdentifier, in.UseLatestRestorableTime = shop, new(true)
 		r.fails("DBInstanceAutomatedBackupNotFound")(r.bob.RestoreDBInstanceToPointInTime(ctx, &in))
@@ -167,8 +168,9 @@ func TestARenamedDBInstanceGetsANewCertificate(t *testing.T) {
 	r.NoError(err)
 	r.NoError(leaf.VerifyHostname(*db.Endpoint.Address))
 	r.View(func(v *fsm.View) {
-		if found, _ := fsm.DBInstanceByDNSName(v, ec2test.Region, strings.ToUpper(*db.Endpoint.Address)+"."); found.ID != *db.DbiResourceId {
-			t.Errorf("%s leads to %q", *db.Endpoint.Address, found.ID)
+		found, _ := fsm.ManagedGuestByDNSName(v, ec2test.Region, strings.ToUpper(*db.Endpoint.Address)+".")
+		if n, _ := fsm.Interfaces.Get(v, found.Interface); n.Manager != *db.DbiResourceId {
+			t.Errorf("%s leads to %q", *db.Endpoint.Address, n.Manager)
 		}
 	})
 	r.fails("DBInstanceNotFound")(r.modify("shop", sdk.ModifyDBInstanceInput{}))

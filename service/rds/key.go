@@ -7,6 +7,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 // The AWS managed keys.
@@ -33,7 +34,7 @@ func (k *keyUser) use(v *fsm.View, name, managed string) (fsm.CustomerKeyID, str
 	switch x, ok := scope.Resolve(v, cmp.Or(name, managed)); {
 	case ok && x == nil:
 		return "", scope.KeyARN(v, ""), nil
-	case ok && x.Symmetric() && !x.Disabled && x.Deletion == 0 && !x.PendingImport():
+	case ok && x.Fault() == fsm.KeyUsable:
 		k.used = append(k.used, x.ID)
 		return x.ID, scope.KeyARN(v, x.ID), nil
 	}
@@ -41,7 +42,7 @@ func (k *keyUser) use(v *fsm.View, name, managed string) (fsm.CustomerKeyID, str
 }
 
 // useStorage is use for the key of existing data.
-func (k *keyUser) useStorage(v *fsm.View, config *fsm.DBConfig) error {
+func (k *keyUser) useStorage(v *fsm.View, config *rdsfsm.DBConfig) error {
 	_, _, err := k.use(v, string(config.Key), storageKey)
 	return err
 }

@@ -13,12 +13,13 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 // record is a pointer to a resource of RDS.
 type record[T any] interface {
 	*T
-	Head() *fsm.DBResource
+	Head() *rdsfsm.DBResource
 }
 
 // kind is a type of resource, with the steps that all of them share.
@@ -41,23 +42,23 @@ var (
 	identifiers = "must begin with a letter, contain only ASCII letters, digits and hyphens, and not end with a hyphen or " +
 		"contain two consecutive hyphens"
 
-	instances = kind[fsm.DBInstance, *fsm.DBInstance]{
-		fsm.DBInstances, fsm.DBInstanceARN, "DBInstance", "DBInstanceNotFound", "DBInstanceAlreadyExists",
+	instances = kind[rdsfsm.DBInstance, *rdsfsm.DBInstance]{
+		rdsfsm.DBInstances, rdsfsm.DBInstanceARN, "DBInstance", "DBInstanceNotFound", "DBInstanceAlreadyExists",
 		naming{identifier, 63, identifiers},
 	}
-	snapshots = kind[fsm.DBSnapshot, *fsm.DBSnapshot]{
-		fsm.DBSnapshots, fsm.DBSnapshotARN, "DBSnapshot", "DBSnapshotNotFound", "DBSnapshotAlreadyExists",
+	snapshots = kind[rdsfsm.DBSnapshot, *rdsfsm.DBSnapshot]{
+		rdsfsm.DBSnapshots, rdsfsm.DBSnapshotARN, "DBSnapshot", "DBSnapshotNotFound", "DBSnapshotAlreadyExists",
 		naming{identifier, 255, identifiers},
 	}
-	backups = kind[fsm.DBBackup, *fsm.DBBackup]{
-		table: fsm.DBBackups, arnType: fsm.DBBackupARN, title: "Automated backup", missingCode: "DBInstanceAutomatedBackupNotFound",
+	backups = kind[rdsfsm.DBBackup, *rdsfsm.DBBackup]{
+		table: rdsfsm.DBBackups, arnType: rdsfsm.DBBackupARN, title: "Automated backup", missingCode: "DBInstanceAutomatedBackupNotFound",
 	}
-	subnetGroups = kind[fsm.DBSubnetGroup, *fsm.DBSubnetGroup]{
-		fsm.DBSubnetGroups, fsm.DBSubnetGroupARN, "DBSubnetGroup", "DBSubnetGroupNotFoundFault", "DBSubnetGroupAlreadyExists",
+	subnetGroups = kind[rdsfsm.DBSubnetGroup, *rdsfsm.DBSubnetGroup]{
+		rdsfsm.DBSubnetGroups, rdsfsm.DBSubnetGroupARN, "DBSubnetGroup", "DBSubnetGroupNotFoundFault", "DBSubnetGroupAlreadyExists",
 		naming{regexp.MustCompile(`^[a-z0-9 ._-]+$`), 255, "must contain only letters, digits, spaces, periods, underscores and hyphens"},
 	}
-	parameterGroups = kind[fsm.DBParameterGroup, *fsm.DBParameterGroup]{
-		fsm.DBParameterGroups, fsm.DBParameterGroupARN, "DBParameterGroup", "DBParameterGroupNotFound", "DBParameterGroupAlreadyExists",
+	parameterGroups = kind[rdsfsm.DBParameterGroup, *rdsfsm.DBParameterGroup]{
+		rdsfsm.DBParameterGroups, rdsfsm.DBParameterGroupARN, "DBParameterGroup", "DBParameterGroupNotFound", "DBParameterGroupAlreadyExists",
 		naming{identifier, 255, identifiers},
 	}
 )
@@ -67,7 +68,7 @@ func (k kind[T, P]) errMissing(name string) error {
 }
 
 // find returns a resource by its name or ARN.
-func (k kind[T, P]) find(v *fsm.View, scope fsm.DBScope, given string) (P, error) {
+func (k kind[T, P]) find(v *fsm.View, scope rdsfsm.DBScope, given string) (P, error) {
 	x, ok := k.table.Get(v, scope.Key(k.arnType, given))
 	if !ok {
 		return nil, k.errMissing(given)
@@ -76,7 +77,7 @@ func (k kind[T, P]) find(v *fsm.View, scope fsm.DBScope, given string) (P, error
 }
 
 // read is find for a decision that depends on the resource.
-func (k kind[T, P]) read(d *fsm.Draft, scope fsm.DBScope, given string) (P, error) {
+func (k kind[T, P]) read(d *fsm.Draft, scope rdsfsm.DBScope, given string) (P, error) {
 	k.table.Read(d, scope.Key(k.arnType, given))
 	return k.find(d.View(), scope, given)
 }
@@ -96,8 +97,8 @@ func (k kind[T, P]) freeName(d *fsm.Draft, account fsm.AccountID, given string) 
 }
 
 // newHead returns the common part of a new resource.
-func (k kind[T, P]) newHead(s *Service, d *fsm.Draft, account fsm.AccountID, name string, tags []types.Tag) (fsm.DBResource, error) {
-	head := fsm.DBResource{Account: account, Created: s.now()}
+func (k kind[T, P]) newHead(s *Service, d *fsm.Draft, account fsm.AccountID, name string, tags []types.Tag) (rdsfsm.DBResource, error) {
+	head := rdsfsm.DBResource{Account: account, Created: s.now()}
 	id, err := s.random()
 	if err != nil {
 		return head, err
@@ -112,7 +113,7 @@ func (k kind[T, P]) newHead(s *Service, d *fsm.Draft, account fsm.AccountID, nam
 
 // query is what a Describe operation asks for.
 type query struct {
-	scope   fsm.DBScope
+	scope   rdsfsm.DBScope
 	name    *string
 	filters []types.Filter
 	marker  *string

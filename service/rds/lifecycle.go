@@ -11,6 +11,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 // Statuses of DB instances, snapshots and backups.
@@ -20,9 +21,9 @@ const (
 	modifying = "modifying"
 	rebooting = "rebooting"
 	starting  = "starting"
-	stopping  = fsm.DBStopping
-	stopped   = fsm.DBStopped
-	deleting  = fsm.DBDeleting
+	stopping  = rdsfsm.DBStopping
+	stopped   = rdsfsm.DBStopped
+	deleting  = rdsfsm.DBDeleting
 
 	failed          = "failed"
 	storageFull     = "storage-full"
@@ -35,17 +36,17 @@ const (
 )
 
 // settled reports whether a DB instance should run, and no change of it is under way.
-func settled(x *fsm.DBInstance) bool {
+func settled(x *rdsfsm.DBInstance) bool {
 	return slices.Contains([]string{available, failed, storageFull, noCapacity, noKey, badParameters, badRestore}, x.Status)
 }
 
-func errState(x *fsm.DBInstance) error {
+func errState(x *rdsfsm.DBInstance) error {
 	return bad("InvalidDBInstanceState", "Instance %s is not in a state that allows this operation: it is %s.", x.Name, x.Status)
 }
 
 // change changes a DB instance that is not being deleted, and describes it.
 func (s *Service) change(
-	ctx context.Context, c *principal.Caller, name string, change func(*fsm.Draft, *keyUser, *fsm.DBInstance) error,
+	ctx context.Context, c *principal.Caller, name string, change func(*fsm.Draft, *keyUser, *rdsfsm.DBInstance) error,
 ) (out *types.DBInstance, err error) {
 	err = s.changeWithKeys(ctx, c, func(d *fsm.Draft, k *keyUser) error {
 		x, err := instances.find(d.View(), s.scope(c), name)
@@ -60,7 +61,7 @@ func (s *Service) change(
 			return err
 		}
 		out = new(s.describe(d, x))
-		return fsm.SaveDBInstance(d, x)
+		return rdsfsm.SaveDBInstance(d, x)
 	})
 	return out, err
 }
@@ -72,7 +73,7 @@ func (s *Service) RebootDBInstance(
 	if aws.ToBool(in.ForceFailover) {
 		return nil, invalidCombination("ForceFailover is not supported, because a Multi-AZ instance has no standby. Omit it.")
 	}
-	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, k *keyUser, x *fsm.DBInstance) error {
+	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, k *keyUser, x *rdsfsm.DBInstance) error {
 		if x.Status == stopped || x.Status == stopping || x.Status == creating {
 			return errState(x)
 		}
@@ -84,7 +85,7 @@ func (s *Service) RebootDBInstance(
 
 // StopDBInstance stops a DB instance until it is started again.
 func (s *Service) StopDBInstance(ctx context.Context, c *principal.Caller, in *sdk.StopDBInstanceInput) (*sdk.StopDBInstanceOutput, error) {
-	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, _ *keyUser, x *fsm.DBInstance) (err error) {
+	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, _ *keyUser, x *rdsfsm.DBInstance) (err error) {
 		if !settled(x) || x.Origin != nil {
 			return errState(x)
 		}
@@ -99,7 +100,7 @@ func (s *Service) StopDBInstance(ctx context.Context, c *principal.Caller, in *s
 
 // StartDBInstance starts a stopped DB instance.
 func (s *Service) StartDBInstance(ctx context.Context, c *principal.Caller, in *sdk.StartDBInstanceInput) (*sdk.StartDBInstanceOutput, error) {
-	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, k *keyUser, x *fsm.DBInstance) error {
+	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, k *keyUser, x *rdsfsm.DBInstance) error {
 		if x.Status != stopped {
 			return errState(x)
 		}
@@ -114,7 +115,7 @@ func (s *Service) DeleteDBInstance(
 	ctx context.Context, c *principal.Caller, in *sdk.DeleteDBInstanceInput,
 ) (*sdk.DeleteDBInstanceOutput, error) {
 	final := aws.ToString(in.FinalDBSnapshotIdentifier)
-	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, _ *keyUser, x *fsm.DBInstance) (err error) {
+	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, _ *keyUser, x *rdsfsm.DBInstance) (err error) {
 		switch {
 		case x.Protected:
 			return invalidCombination("Cannot delete protected DB Instance, please disable deletion protection and try again.")

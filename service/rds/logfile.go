@@ -17,7 +17,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/internal/dbagent"
+	"hive/service/rds/dbagent"
 )
 
 const (

@@ -12,6 +12,8 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 // ModifyDBInstance changes a DB instance. Without ApplyImmediately, changes of its shape wait for the maintenance window.
@@ -25,7 +27,7 @@ func (s *Service) ModifyDBInstance(
 		return nil, err
 	}
 	o.Port = in.DBPortNumber
-	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, k *keyUser, x *fsm.DBInstance) (err error) {
+	out, err := s.change(ctx, c, *in.DBInstanceIdentifier, func(d *fsm.Draft, k *keyUser, x *rdsfsm.DBInstance) (err error) {
 		before := *x
 		if exports := in.CloudwatchLogsExportConfiguration; exports != nil {
 			x.LogExports = slices.DeleteFunc(x.LogExports, func(name string) bool { return slices.Contains(exports.DisableLogTypes, name) })
@@ -36,6 +38,7 @@ func (s *Service) ModifyDBInstance(
 				return err
 			}
 		}
+		o.BackupRetentionPeriod = retentionNow(x, in)
 		for _, step := range []func() error{
 			func() error { return s.modifyShape(d.View(), x, &o, aws.ToBool(in.ApplyImmediately)) },
 			func() error { return s.modifyNetwork(d, c, x, &o) },
@@ -61,7 +64,20 @@ func (s *Service) ModifyDBInstance(
 	return &sdk.ModifyDBInstanceOutput{DBInstance: out}, err
 }
 
-func (s *Service) modifyShape(v *fsm.View, x *fsm.DBInstance, o *options, now bool) error {
+// retentionNow returns the retention period to set at once, or nil. The end of backups deletes them, so it waits for the
+// maintenance window like a change of the shape.
+func retentionNow(x *rdsfsm.DBInstance, in *sdk.ModifyDBInstanceInput) *int32 {
+	days := in.BackupRetentionPeriod
+	if days == nil && x.EndsBackups {
+		days = aws.Int32(0)
+	}
+	if x.EndsBackups = days != nil && *days == 0 && x.Config.Retention > 0 && !aws.ToBool(in.ApplyImmediately); x.EndsBackups {
+		return nil
+	}
+	return days
+}
+
+func (s *Service) modifyShape(v *fsm.View, x *rdsfsm.DBInstance, o *options, now bool) error {
 	shape, err := s.reshape(v, &x.Config, *cmp.Or(x.Pending, &x.Config.Shape), o)
 	if err == nil && shape.Class != x.Config.Shape.Class {
 		err = s.checkHosts(v, &x.Config, shape.Class)
@@ -73,14 +89,14 @@ func (s *Service) modifyShape(v *fsm.View, x *fsm.DBInstance, o *options, now bo
 }
 
 // applyPending makes the pending shape the present one.
-func applyPending(x *fsm.DBInstance) {
+func applyPending(x *rdsfsm.DBInstance) {
 	if x.Pending.Class != x.Config.Shape.Class || x.Pending.Version != x.Config.Shape.Version {
 		x.Launch++
 	}
 	x.Config.Shape, x.Pending = *x.Pending, nil
 }
 
-func (s *Service) modifyNetwork(d *fsm.Draft, c *principal.Caller, x *fsm.DBInstance, o *options) error {
+func (s *Service) modifyNetwork(d *fsm.Draft, c *principal.Caller, x *rdsfsm.DBInstance, o *options) error {
 	n, _ := fsm.Interfaces.Read(d, x.Interface)
 	if name := aws.ToString(o.DBSubnetGroupName); name != "" {
 		group, err := subnetGroups.read(d, s.scope(c), name)
@@ -99,14 +115,14 @@ func (s *Service) modifyNetwork(d *fsm.Draft, c *principal.Caller, x *fsm.DBInst
 }
 
 // modifySecret has the secret that a DB instance keeps follow a new name, or rotate.
-func (s *Service) modifySecret(d *fsm.Draft, before, x *fsm.DBInstance, rotate bool) error {
+func (s *Service) modifySecret(d *fsm.Draft, before, x *rdsfsm.DBInstance, rotate bool) error {
 	if rotate && x.Secret == "" {
 		return invalidCombination("RotateMasterUserPassword requires a password that RDS manages.")
 	}
 	if x.Secret == "" || x.Secret != before.Secret || !rotate && x.Name == before.Name {
 		return nil
 	}
-	secret, _ := fsm.Secrets.Read(d, fsm.SecretKey(x.Account, x.Secret))
+	secret, _ := secretsfsm.Secrets.Read(d, secretsfsm.SecretKey(x.Account, x.Secret))
 	if rotate {
 		version, err := uuid.NewRandomFromReader(s.cfg.Rand)
 		if err != nil {

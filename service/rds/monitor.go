@@ -9,9 +9,10 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
-	"hive/internal/dbagent"
 	"hive/internal/reconcile"
 	"hive/service/cloudwatch/points"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
 )
 
 // Limits of the export of one DB instance's log in one pass. A portion fits into one request of CloudWatch Logs.
@@ -29,7 +30,7 @@ func (s *Service) monitor() reconcile.Loop {
 		measured = minute
 		var tasks []task
 		err := s.cfg.Control.View(func(v *fsm.View) error {
-			for _, db := range fsm.DBInstances.Scan(v, "") {
+			for _, db := range rdsfsm.DBInstances.Scan(v, "") {
 				if db.Origin == nil && settled(&db) {
 					x := siteOf(v, &db)
 					report := func(ctx context.Context) error { return s.report(ctx, x, measure) }

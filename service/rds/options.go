@@ -12,6 +12,7 @@ import (
 	"hive/awsd/operation"
 	"hive/ec2/blockdevice"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 // options are the members that creating, restoring and modifying a DB instance share. nil keeps a setting.
@@ -74,7 +75,7 @@ var (
 func provisioned(storageType string) bool { return storageType != "gp2" && storageType != "standard" }
 
 // volumeShape returns the volume for a shape. The older types get the baseline of gp3.
-func volumeShape(x fsm.DBShape) blockdevice.Shape {
+func volumeShape(x rdsfsm.DBShape) blockdevice.Shape {
 	if !provisioned(x.StorageType) {
 		x.StorageType, x.IOPS, x.Throughput = "gp3", baseIOPS, baseThroughput
 	}
@@ -89,7 +90,7 @@ const (
 )
 
 // reshape returns a shape with the options applied. config is that of the data that it has to hold.
-func (s *Service) reshape(v *fsm.View, config *fsm.DBConfig, x fsm.DBShape, o *options) (fsm.DBShape, error) {
+func (s *Service) reshape(v *fsm.View, config *rdsfsm.DBConfig, x rdsfsm.DBShape, o *options) (rdsfsm.DBShape, error) {
 	if version := aws.ToString(o.EngineVersion); version != "" && version != x.Version && version != majorOf(x.Version) {
 		e, err := findEngine(v, version, config.Arch)
 		if err != nil {
@@ -110,7 +111,7 @@ func (s *Service) reshape(v *fsm.View, config *fsm.DBConfig, x fsm.DBShape, o *o
 	return x, s.resize(&x, config.Shape.Storage, o)
 }
 
-func (s *Service) resize(x *fsm.DBShape, least int32, o *options) error {
+func (s *Service) resize(x *rdsfsm.DBShape, least int32, o *options) error {
 	if storage := strings.ToLower(aws.ToString(o.StorageType)); storage != "" && storage != x.StorageType {
 		x.StorageType, x.IOPS, x.Throughput = storage, 0, 0
 	}
@@ -132,7 +133,7 @@ func (s *Service) resize(x *fsm.DBShape, least int32, o *options) error {
 }
 
 // configure applies the options that are neither the shape, nor the network, nor the password.
-func (s *Service) configure(d *fsm.Draft, x *fsm.DBInstance, o *options) error {
+func (s *Service) configure(d *fsm.Draft, x *rdsfsm.DBInstance, o *options) error {
 	set(&x.AutoUpgrade, o.AutoMinorVersionUpgrade)
 	set(&x.CopyTags, o.CopyTagsToSnapshot)
 	set(&x.Protected, o.DeletionProtection)
@@ -162,7 +163,7 @@ func (s *Service) configure(d *fsm.Draft, x *fsm.DBInstance, o *options) error {
 
 func optionGroupOf(version string) string { return "default:postgres-" + majorOf(version) }
 
-func checkSettings(x *fsm.DBInstance, o *options) error {
+func checkSettings(x *rdsfsm.DBInstance, o *options) error {
 	storage := cmp.Or(x.Pending, &x.Config.Shape).Storage
 	if x.MaxStorage == storage && o.MaxAllocatedStorage != nil { // how clients turn autoscaling off
 		x.MaxStorage = 0

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync"
 
-	"hive/fsm"
-	"hive/internal/dbagent"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
 )
 
 // parameter is a parameter that tenants may change. Those that could run programs or break backups are not listed.
@@ -141,7 +141,7 @@ var functions = map[string]func(x, y float64) float64{
 }
 
 // parametersFor returns the values of a group for a machine.
-func parametersFor(group *fsm.DBParameterGroup, m machine) dbagent.Parameters {
+func parametersFor(group *rdsfsm.DBParameterGroup, m machine) dbagent.Parameters {
 	out := dbagent.Parameters{Group: group.Name, Values: map[string]string{}}
 	for _, p := range parameters() {
 		chosen, ok := group.Parameters[p.name]

@@ -13,6 +13,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 // The default groups have no records, because they cannot be changed.
@@ -22,15 +23,15 @@ const maxParameterChanges = 20
 
 var families = regexp.MustCompile(`^postgres[1-9]\d$`)
 
-func defaultParameterGroup(account fsm.AccountID, family string) *fsm.DBParameterGroup {
-	return &fsm.DBParameterGroup{
-		DBResource: fsm.DBResource{Account: account, Name: defaultGroupPrefix + family},
+func defaultParameterGroup(account fsm.AccountID, family string) *rdsfsm.DBParameterGroup {
+	return &rdsfsm.DBParameterGroup{
+		DBResource: rdsfsm.DBResource{Account: account, Name: defaultGroupPrefix + family},
 		Family:     family, Description: "Default parameter group for " + family,
 	}
 }
 
-func findParameterGroup(d *fsm.Draft, scope fsm.DBScope, given string) (*fsm.DBParameterGroup, error) {
-	if family, ok := strings.CutPrefix(scope.Name(fsm.DBParameterGroupARN, given), defaultGroupPrefix); ok && families.MatchString(family) {
+func findParameterGroup(d *fsm.Draft, scope rdsfsm.DBScope, given string) (*rdsfsm.DBParameterGroup, error) {
+	if family, ok := strings.CutPrefix(scope.Name(rdsfsm.DBParameterGroupARN, given), defaultGroupPrefix); ok && families.MatchString(family) {
 		return defaultParameterGroup(scope.Account, family), nil
 	}
 	return parameterGroups.read(d, scope, given)
@@ -40,7 +41,7 @@ func findParameterGroup(d *fsm.Draft, scope fsm.DBScope, given string) (*fsm.DBP
 func (s *Service) CreateDBParameterGroup(
 	ctx context.Context, c *principal.Caller, in *sdk.CreateDBParameterGroupInput,
 ) (*sdk.CreateDBParameterGroupOutput, error) {
-	x := &fsm.DBParameterGroup{Description: *in.Description, Family: strings.ToLower(*in.DBParameterGroupFamily)}
+	x := &rdsfsm.DBParameterGroup{Description: *in.Description, Family: strings.ToLower(*in.DBParameterGroupFamily)}
 	if !families.MatchString(x.Family) {
 		return nil, invalid("ParameterGroupFamily %.64s is not a valid parameter group family. Specify one such as postgres17.", x.Family)
 	}
@@ -55,10 +56,10 @@ func (s *Service) CreateDBParameterGroup(
 	return &sdk.CreateDBParameterGroupOutput{DBParameterGroup: new(s.parameterGroupOut(x))}, err
 }
 
-func (s *Service) parameterGroupOut(x *fsm.DBParameterGroup) types.DBParameterGroup {
+func (s *Service) parameterGroupOut(x *rdsfsm.DBParameterGroup) types.DBParameterGroup {
 	return types.DBParameterGroup{
 		DBParameterGroupName: &x.Name, DBParameterGroupFamily: &x.Family, Description: &x.Description,
-		DBParameterGroupArn: new(s.scopeOf(x.Account).ARN(fsm.DBParameterGroupARN, x.Name)),
+		DBParameterGroupArn: new(s.scopeOf(x.Account).ARN(rdsfsm.DBParameterGroupARN, x.Name)),
 	}
 }
 
@@ -74,13 +75,13 @@ func (s *Service) DescribeDBParameterGroups(
 		}
 		if name := aws.ToString(in.DBParameterGroupName); name != "" {
 			x, err := findParameterGroup(fsm.NewDraft(v), scope, name)
-			if rows = []*fsm.DBParameterGroup{x}; err != nil {
+			if rows = []*rdsfsm.DBParameterGroup{x}; err != nil {
 				return err
 			}
 		}
-		name := func(x *fsm.DBParameterGroup) string { return x.Name }
+		name := func(x *rdsfsm.DBParameterGroup) string { return x.Name }
 		operation.SortByKey(rows, name)
-		rows = slices.CompactFunc(rows, func(a, b *fsm.DBParameterGroup) bool { return a.Name == b.Name })
+		rows = slices.CompactFunc(rows, func(a, b *rdsfsm.DBParameterGroup) bool { return a.Name == b.Name })
 		rows, out.Marker, err = page(s, query{marker: in.Marker, max: in.MaxRecords}, rows, name)
 		out.DBParameterGroups = operation.Each(rows, s.parameterGroupOut)
 		return err
@@ -89,7 +90,7 @@ func (s *Service) DescribeDBParameterGroups(
 
 // changeParameterGroup changes one of the account's own groups.
 func (s *Service) changeParameterGroup(
-	ctx context.Context, c *principal.Caller, name string, change func(*fsm.Draft, *fsm.DBParameterGroup) error,
+	ctx context.Context, c *principal.Caller, name string, change func(*fsm.Draft, *rdsfsm.DBParameterGroup) error,
 ) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := findParameterGroup(d, s.scope(c), name)
@@ -108,25 +109,25 @@ func (s *Service) DeleteDBParameterGroup(
 	ctx context.Context, c *principal.Caller, in *sdk.DeleteDBParameterGroupInput,
 ) (*sdk.DeleteDBParameterGroupOutput, error) {
 	return &sdk.DeleteDBParameterGroupOutput{}, s.changeParameterGroup(ctx, c, *in.DBParameterGroupName,
-		func(d *fsm.Draft, x *fsm.DBParameterGroup) error {
-			for _, db := range fsm.DBInstances.ReadBy(d, fsm.ByAccount, c.Account) {
+		func(d *fsm.Draft, x *rdsfsm.DBParameterGroup) error {
+			for _, db := range rdsfsm.DBInstances.ReadBy(d, fsm.ByAccount, c.Account) {
 				if db.ParameterGroup == x.Name {
 					return bad("InvalidDBParameterGroupState",
 						"One or more database instances are still members of this parameter group %s, so the group cannot be deleted", x.Name)
 				}
 			}
-			fsm.DBParameterGroups.Remove(d, x.Key())
+			rdsfsm.DBParameterGroups.Remove(d, x.Key())
 			return nil
 		})
 }
 
 // changeParameters calls change for each parameter of a request, and saves the group.
-func changeParameters(d *fsm.Draft, x *fsm.DBParameterGroup, given []types.Parameter, change func(parameter, types.Parameter) error) error {
+func changeParameters(d *fsm.Draft, x *rdsfsm.DBParameterGroup, given []types.Parameter, change func(parameter, types.Parameter) error) error {
 	if len(given) > maxParameterChanges {
 		return invalid("A request can change at most %d parameters.", maxParameterChanges)
 	}
 	if x.Parameters == nil {
-		x.Parameters = map[string]fsm.DBParameter{}
+		x.Parameters = map[string]rdsfsm.DBParameter{}
 	}
 	for _, in := range given {
 		p, err := parameterNamed(aws.ToString(in.ParameterName))
@@ -146,7 +147,7 @@ func (s *Service) ModifyDBParameterGroup(
 	ctx context.Context, c *principal.Caller, in *sdk.ModifyDBParameterGroupInput,
 ) (*sdk.ModifyDBParameterGroupOutput, error) {
 	out := &sdk.ModifyDBParameterGroupOutput{DBParameterGroupName: in.DBParameterGroupName}
-	return out, s.changeParameterGroup(ctx, c, *in.DBParameterGroupName, func(d *fsm.Draft, x *fsm.DBParameterGroup) error {
+	return out, s.changeParameterGroup(ctx, c, *in.DBParameterGroupName, func(d *fsm.Draft, x *rdsfsm.DBParameterGroup) error {
 		return changeParameters(d, x, in.Parameters, func(p parameter, in types.Parameter) error {
 			value := aws.ToString(in.ParameterValue)
 			switch _, valid := p.evaluate(value, sampleMachine); {
@@ -157,7 +158,7 @@ func (s *Service) ModifyDBParameterGroup(
 			case p.applyType == static && in.ApplyMethod == types.ApplyMethodImmediate:
 				return invalidCombination("cannot use immediate apply method for static parameter")
 			}
-			x.Parameters[p.name] = fsm.DBParameter{Value: value, Deferred: in.ApplyMethod == types.ApplyMethodPendingReboot}
+			x.Parameters[p.name] = rdsfsm.DBParameter{Value: value, Deferred: in.ApplyMethod == types.ApplyMethodPendingReboot}
 			return nil
 		})
 	})
@@ -172,7 +173,7 @@ func (s *Service) ResetDBParameterGroup(
 		return nil, invalidCombination("Specify either ResetAllParameters or Parameters.")
 	}
 	out := &sdk.ResetDBParameterGroupOutput{DBParameterGroupName: in.DBParameterGroupName}
-	return out, s.changeParameterGroup(ctx, c, *in.DBParameterGroupName, func(d *fsm.Draft, x *fsm.DBParameterGroup) error {
+	return out, s.changeParameterGroup(ctx, c, *in.DBParameterGroupName, func(d *fsm.Draft, x *rdsfsm.DBParameterGroup) error {
 		if all {
 			x.Parameters = nil
 		}
@@ -212,7 +213,7 @@ func (p parameter) allowedOut() string {
 	return strings.Replace(p.allowed, "..", "-", 1)
 }
 
-func (p parameter) out(group *fsm.DBParameterGroup) types.Parameter {
+func (p parameter) out(group *rdsfsm.DBParameterGroup) types.Parameter {
 	out := types.Parameter{
 		ParameterName: &p.name, DataType: &p.dataType, ApplyType: &p.applyType, AllowedValues: nonZero(p.allowedOut()),
 		IsModifiable: new(true), ApplyMethod: types.ApplyMethodPendingReboot, Source: new("engine-default"),

@@ -16,7 +16,9 @@ import (
 	"github.com/google/uuid"
 
 	"hive/fsm"
-	"hive/internal/dbagent"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 const rotationDays = 7
@@ -42,7 +44,7 @@ func (s *Service) verifier(password string) (string, error) {
 }
 
 // setPassword applies the options for the master password.
-func (s *Service) setPassword(d *fsm.Draft, k *keyUser, x *fsm.DBInstance, o *options) error {
+func (s *Service) setPassword(d *fsm.Draft, k *keyUser, x *rdsfsm.DBInstance, o *options) error {
 	manage, password := x.Secret != "", aws.ToString(o.MasterUserPassword)
 	switch set(&manage, o.ManageMasterUserPassword); {
 	case manage && password != "":
@@ -50,7 +52,7 @@ func (s *Service) setPassword(d *fsm.Draft, k *keyUser, x *fsm.DBInstance, o *op
 	case manage && x.Secret == "":
 		return s.createSecret(d, k, x, aws.ToString(o.MasterUserSecretKmsKeyId))
 	case aws.ToString(o.MasterUserSecretKmsKeyId) != "":
-		secret, _ := fsm.Secrets.Get(d.View(), fsm.SecretKey(x.Account, x.Secret))
+		secret, _ := secretsfsm.Secrets.Get(d.View(), secretsfsm.SecretKey(x.Account, x.Secret))
 		if _, arn, err := k.use(d.View(), *o.MasterUserSecretKmsKeyId, secretKey); err != nil || arn != s.secretKeyARN(d.View(), &secret) || !manage {
 			return cmp.Or(err, invalidCombination("MasterUserSecretKmsKeyId can be chosen only when ManageMasterUserPassword is turned on."))
 		}
@@ -69,19 +71,19 @@ func (s *Service) setPassword(d *fsm.Draft, k *keyUser, x *fsm.DBInstance, o *op
 	return err
 }
 
-func removeSecret(d *fsm.Draft, x *fsm.DBInstance) {
+func removeSecret(d *fsm.Draft, x *rdsfsm.DBInstance) {
 	if x.Secret != "" {
-		fsm.Secrets.Remove(d, fsm.SecretKey(x.Account, x.Secret))
+		secretsfsm.Secrets.Remove(d, secretsfsm.SecretKey(x.Account, x.Secret))
 	}
 	x.Secret = ""
 }
 
-func (s *Service) secretKeyARN(v *fsm.View, x *fsm.Secret) string {
+func (s *Service) secretKeyARN(v *fsm.View, x *secretsfsm.Secret) string {
 	return cmp.Or(x.KeyName, fsm.KeyScope{Region: s.cfg.Region, Account: x.Account, Managed: secretKey}.KeyARN(v, ""))
 }
 
 // createSecret creates the secret for a managed password. The controller gives it a value.
-func (s *Service) createSecret(d *fsm.Draft, k *keyUser, x *fsm.DBInstance, keyName string) error {
+func (s *Service) createSecret(d *fsm.Draft, k *keyUser, x *rdsfsm.DBInstance, keyName string) error {
 	key, keyARN, err := k.use(d.View(), keyName, secretKey)
 	if err != nil {
 		return err
@@ -95,11 +97,11 @@ func (s *Service) createSecret(d *fsm.Draft, k *keyUser, x *fsm.DBInstance, keyN
 		return err
 	}
 	x.Secret, x.Verifier, x.Password, x.NewPassword = "rds!db-"+id.String(), nil, "", false
-	secret := fsm.Secret{
-		ID: fsm.SecretID("secret-" + strings.ReplaceAll(id.String(), "-", "")[:17]), Account: x.Account, Name: x.Secret, Owner: "rds",
+	secret := secretsfsm.Secret{
+		ID: secretsfsm.SecretID("secret-" + strings.ReplaceAll(id.String(), "-", "")[:17]), Account: x.Account, Name: x.Secret, Owner: "rds",
 		ARN:     fmt.Sprintf("arn:aws:secretsmanager:%s:%s:secret:%s-%.6s", s.cfg.Region, x.Account, x.Secret, suffix),
 		Created: s.now(), Changed: s.now(),
-		Rotation: &fsm.SecretRotation{Enabled: true, Days: rotationDays, Next: s.cfg.Clock().AddDate(0, 0, rotationDays).UnixMilli()},
+		Rotation: &secretsfsm.SecretRotation{Enabled: true, Days: rotationDays, Next: s.cfg.Clock().AddDate(0, 0, rotationDays).UnixMilli()},
 	}
 	if key != "" {
 		secret.KeyName = keyARN
@@ -109,13 +111,13 @@ func (s *Service) createSecret(d *fsm.Draft, k *keyUser, x *fsm.DBInstance, keyN
 }
 
 // saveSecret saves a secret with the present ARN of its DB instance.
-func (s *Service) saveSecret(d *fsm.Draft, x *fsm.DBInstance, secret fsm.Secret) {
-	arn := s.scopeOf(x.Account).ARN(fsm.DBInstanceARN, x.Name)
+func (s *Service) saveSecret(d *fsm.Draft, x *rdsfsm.DBInstance, secret secretsfsm.Secret) {
+	arn := s.scopeOf(x.Account).ARN(rdsfsm.DBInstanceARN, x.Name)
 	secret.Description = "The secret associated with the primary RDS DB instance: " + arn
 	secret.Tags = fsm.MergeTags(secret.Tags, []fsm.Tag{
 		{Key: "aws:rds:primaryDBInstanceArn", Value: arn}, {Key: "aws:secretsmanager:owningService", Value: "rds"},
 	})
-	fsm.Secrets.Save(d, secret.Key(), secret)
+	secretsfsm.Secrets.Save(d, secret.Key(), secret)
 }
 
 // credential is the value of a managed secret.
@@ -126,7 +128,7 @@ type credential struct {
 
 // wantedPassword returns the master password that a DB instance should have. It is zero for one that was restored and
 // keeps that of its source.
-func (s *Service) wantedPassword(ctx context.Context, x *fsm.DBInstance) (out dbagent.Password, err error) {
+func (s *Service) wantedPassword(ctx context.Context, x *rdsfsm.DBInstance) (out dbagent.Password, err error) {
 	if x.Verifier != nil {
 		text, err := s.cfg.Sealer.Open(x.Verifier, x.VerifierContext())
 		return dbagent.Password{ID: x.Password, Verifier: string(text)}, err

@@ -11,6 +11,7 @@ import (
 	"hive/awsd/protocol"
 	"hive/ec2/network"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 // reworded gives a refusal of EC2 a code of RDS.
@@ -22,7 +23,7 @@ func reworded(code string, err error) error {
 }
 
 // checkHosts refuses a class that no node of the DB instance's zone can run.
-func (s *Service) checkHosts(v *fsm.View, config *fsm.DBConfig, class string) error {
+func (s *Service) checkHosts(v *fsm.View, config *rdsfsm.DBConfig, class string) error {
 	t, err := typeFor(class, config.Arch)
 	if err == nil && s.cfg.EC2.CheckHosts(v, t.Name, config.Zone) != nil {
 		return bad("InsufficientDBInstanceCapacity", "No node in %s offers the %d vCPUs and %d MiB of %s. Choose a smaller class.",
@@ -32,7 +33,7 @@ func (s *Service) checkHosts(v *fsm.View, config *fsm.DBConfig, class string) er
 }
 
 // place gives a new DB instance a subnet and an interface.
-func (s *Service) place(d *fsm.Draft, c *principal.Caller, x *fsm.DBInstance, o *options) error {
+func (s *Service) place(d *fsm.Draft, c *principal.Caller, x *rdsfsm.DBInstance, o *options) error {
 	zone := aws.ToString(o.AvailabilityZone)
 	if zone != "" && x.Config.Shape.MultiAZ {
 		return invalidCombination("Requesting a specific availability zone is not valid for Multi-AZ instances.")

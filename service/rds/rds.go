@@ -1,5 +1,5 @@
 // Package rds implements Amazon RDS for PostgreSQL. Operations only change records. A controller runs each DB instance
-// as a guest of fsm.DatabaseAccount, and directs the agent inside it.
+// as a guest of rdsfsm.Account, and directs the agent inside it.
 package rds
 
 import (
@@ -8,11 +8,7 @@ import (
 	"encoding/base32"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"time"
-
-	ststypes "github.com/aws/aws-sdk-go-v2/service/sts/types"
 
 	"hive/awsd/api/rdsapi"
 	"hive/awsd/auth/principal"
@@ -22,6 +18,8 @@ import (
 	"hive/fsm"
 	"hive/service"
 	"hive/service/cloudwatch/points"
+	"hive/service/managed"
+	"hive/service/rds/rdsfsm"
 )
 
 // EC2 has what a decision needs of EC2.
@@ -49,16 +47,11 @@ type Certificates interface {
 // Config has the dependencies of a Service.
 type Config struct {
 	service.Env
-	EC2 EC2
-	// Compute and S3 are called as fsm.DatabaseAccount, which needs no authorization.
-	Compute, S3  protocol.Handlers
+	managed.Host
+	EC2          EC2
 	Secrets      Secrets
 	Certificates Certificates
 
-	// Delegate returns credentials with a part of an account's permissions.
-	Delegate  func(account, name, policy string, life time.Duration) (*ststypes.Credentials, error)
-	ClusterCA func() []byte // PEM
-	Dial      func(ctx context.Context, guest fsm.Instance, port int) (net.Conn, error)
 	// MayUseKey reports whether the service may use a KMS key on behalf of a caller.
 	MayUseKey  func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
 	WriteLogs  func(ctx context.Context, c *principal.Caller, group, stream string, at int64, messages []string) error
@@ -76,6 +69,16 @@ func New(cfg Config) *Service {
 	return &Service{cfg, operation.NewSteps(cfg.Control, rdsapi.API().Service, refusals)}
 }
 
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: rdsapi.API(), Handlers: rdsapi.Bind(s), State: rdsfsm.Module, Permissions: permissions,
+		Tags: service.TagSources{"rds": s}, Controllers: s.Controllers(),
+		Pages: s, Secrets: []string{"MasterUserPassword", "TdeCredentialPassword"},
+		Growth: service.NoGrowth("StartDBInstance"),
+	}
+}
+
 func overQuota(name, code string) operation.Refusal {
 	return operation.On(fsm.ErrLimit, name, bad(code,
 		"The account has reached its quota NAME of LIMIT. Delete resources, or ask your operator for an increase."))
@@ -83,10 +86,10 @@ func overQuota(name, code string) operation.Refusal {
 
 var refusals = operation.Refusals{
 	overQuota(fsm.QuotaVolumeGiB, "StorageQuotaExceeded"),
-	overQuota(fsm.DBSnapshots.Is.Quota, "SnapshotQuotaExceeded"),
-	overQuota(fsm.DBBackups.Is.Quota, "DBInstanceAutomatedBackupQuotaExceeded"),
-	overQuota(fsm.DBSubnetGroups.Is.Quota, "DBSubnetGroupQuotaExceeded"),
-	overQuota(fsm.DBParameterGroups.Is.Quota, "DBParameterGroupQuotaExceeded"),
+	overQuota(rdsfsm.DBSnapshots.Is.Quota, "SnapshotQuotaExceeded"),
+	overQuota(rdsfsm.DBBackups.Is.Quota, "DBInstanceAutomatedBackupQuotaExceeded"),
+	overQuota(rdsfsm.DBSubnetGroups.Is.Quota, "DBSubnetGroupQuotaExceeded"),
+	overQuota(rdsfsm.DBParameterGroups.Is.Quota, "DBParameterGroupQuotaExceeded"),
 	overQuota("", "InstanceQuotaExceeded"),
 	operation.On(fsm.ErrConflict, "", bad("Throttling", "Rate exceeded")), // clients retry this code
 }
@@ -101,12 +104,18 @@ func invalidCombination(format string, args ...any) error {
 	return bad("InvalidParameterCombination", format, args...)
 }
 
+func (s *Service) account() managed.Account {
+	return managed.Account{Host: s.cfg.Host, ID: rdsfsm.Account, Region: s.cfg.Region}
+}
+
 func (s *Service) now() int64 { return s.cfg.Clock().UnixMilli() }
 
-func (s *Service) scope(c *principal.Caller) fsm.DBScope { return s.scopeOf(fsm.AccountID(c.Account)) }
+func (s *Service) scope(c *principal.Caller) rdsfsm.DBScope {
+	return s.scopeOf(fsm.AccountID(c.Account))
+}
 
-func (s *Service) scopeOf(account fsm.AccountID) fsm.DBScope {
-	return fsm.DBScope{Region: s.cfg.Region, Account: account}
+func (s *Service) scopeOf(account fsm.AccountID) rdsfsm.DBScope {
+	return rdsfsm.DBScope{Region: s.cfg.Region, Account: account}
 }
 
 // random returns 26 random capital letters and digits.

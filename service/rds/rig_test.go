@@ -36,11 +36,13 @@ import (
 	"hive/ec2"
 	"hive/ec2/ec2test"
 	"hive/fsm"
-	"hive/internal/dbagent"
 	"hive/internal/seal"
 	"hive/service/acm"
 	"hive/service/iam/actions"
 	"hive/service/kms/keystore"
+	"hive/service/managed"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
 	"hive/service/secretsmanager"
 )
 
@@ -73,7 +75,7 @@ var alice = principal.RootOf(ec2test.AliceID, ec2test.Region)
 
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: ec2test.New(t), agents: map[fsm.InstanceID]*fakeAgent{}}
-	r.Must(&fsm.RaiseLevel{Level: fsm.Level}, &fsm.CreateAccount{Account: fsm.Account{ID: fsm.DatabaseAccount}})
+	r.Must(&fsm.RaiseLevel{Level: fsm.Level}, &fsm.CreateAccount{Account: fsm.Account{ID: rdsfsm.Account}})
 	box, err := seal.New(bytes.Repeat([]byte{1}, seal.KeySize), rand.Reader)
 	r.NoError(err)
 	r.keys = keystore.New(keystore.Config{Group: r.Group, Sealer: box, Clock: r.Now, Rand: rand.Reader})
@@ -88,10 +90,13 @@ func newRig(t *testing.T) *rig {
 	r.NoError(errors.Join(compute.EnsureDefaultVPC(t.Context(), ec2test.AliceID), compute.EnsureDefaultVPC(t.Context(), ec2test.BobID)))
 	r.secrets = secretsmanager.New(secretsmanager.Config{Env: env, MayUseKey: mayUseKey})
 	r.service = New(Config{
-		Env: env, EC2: compute, Compute: ec2api.Bind(compute), S3: r.buckets(), Secrets: r.secrets,
-		Certificates: acm.New(acm.Config{Env: env}), ClusterCA: func() []byte { return nil }, Dial: r.dial, MayUseKey: mayUseKey,
-		Delegate: func(_, _, policy string, _ time.Duration) (*ststypes.Credentials, error) {
-			return &ststypes.Credentials{AccessKeyId: new("key"), SecretAccessKey: new("secret"), SessionToken: &policy}, nil
+		Env: env, EC2: compute, Secrets: r.secrets,
+		Certificates: acm.New(acm.Config{Env: env}), MayUseKey: mayUseKey,
+		Host: managed.Host{
+			Compute: ec2api.Bind(compute), S3: r.buckets(), ClusterCA: func() []byte { return nil }, Dial: r.dial,
+			Delegate: func(_, _, policy string, _ time.Duration) (*ststypes.Credentials, error) {
+				return &ststypes.Credentials{AccessKeyId: new("key"), SecretAccessKey: new("secret"), SessionToken: &policy}, nil
+			},
 		},
 		WriteLogs: func(_ context.Context, _ *principal.Caller, group, _ string, _ int64, messages []string) error {
 			r.exported = append(r.exported, group+": "+strings.Join(messages, "|"))
@@ -100,7 +105,7 @@ func newRig(t *testing.T) *rig {
 	})
 	server := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
-		Services: []awsd.Service{{API: rdsapi.API(), Handlers: rdsapi.Bind(r.service), Access: actions.New(ec2test.Region, r.Group.View).Access("rds")}},
+		Services: []awsd.Service{{API: rdsapi.API(), Handlers: rdsapi.Bind(r.service), Access: actions.New(ec2test.Region, r.Group.View, permissions).Access("rds")}},
 	})))
 	t.Cleanup(server.Close)
 	as := func(key string) *sdk.Client {
@@ -125,11 +130,11 @@ func (r *rig) offer(version string) {
 	r.Pass(time.Second)
 	r.edit(func(d *fsm.Draft) {
 		snapshot := fsm.SnapshotID("snap-" + id)
-		fsm.Snapshots.Save(d, snapshot, fsm.Snapshot{ID: snapshot, Account: fsm.DatabaseAccount, Size: 2, State: fsm.SnapshotCompleted, Lineage: id})
+		fsm.Snapshots.Save(d, snapshot, fsm.Snapshot{ID: snapshot, Account: rdsfsm.Account, Size: 2, State: fsm.SnapshotCompleted, Lineage: id})
 		fsm.Images.Save(d, fsm.ImageID("ami-"+id), fsm.Image{
-			ID: fsm.ImageID("ami-" + id), Account: fsm.DatabaseAccount, Name: "postgres/" + version + "/x86_64/1", Arch: "x86_64",
-			BootMode: "uefi", RootDevice: rootDevice, Created: r.Now().UnixMilli(),
-			Mappings: []fsm.BlockMapping{{Device: rootDevice, Snapshot: snapshot, Size: 2, Type: "gp3", DeleteOnTermination: true}},
+			ID: fsm.ImageID("ami-" + id), Account: rdsfsm.Account, Name: "postgres/" + version + "/x86_64/1", Arch: "x86_64",
+			BootMode: "uefi", RootDevice: "/dev/xvda", Created: r.Now().UnixMilli(),
+			Mappings: []fsm.BlockMapping{{Device: "/dev/xvda", Snapshot: snapshot, Size: 2, Type: "gp3", DeleteOnTermination: true}},
 		})
 	})
 }
@@ -147,7 +152,7 @@ func (r *rig) buckets() protocol.Handlers {
 			switch in := in.(type) {
 			case *s3.CreateBucketInput:
 				name := fsm.BucketName(*in.Bucket)
-				fsm.Buckets.Save(d, name, fsm.Bucket{Owner: fsm.DatabaseAccount})
+				fsm.Buckets.Save(d, name, fsm.Bucket{Owner: rdsfsm.Account})
 			case *s3.DeleteBucketInput:
 				fsm.Buckets.Remove(d, fsm.BucketName(*in.Bucket))
 			}

@@ -12,11 +12,12 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 const manual = "manual"
 
-func errSnapshotState(x *fsm.DBSnapshot) error {
+func errSnapshotState(x *rdsfsm.DBSnapshot) error {
 	return bad("InvalidDBSnapshotState", "Snapshot %s is not in a state that allows this operation: it is %s.", x.Name, x.Status)
 }
 
@@ -38,14 +39,14 @@ func (s *Service) CreateDBSnapshot(
 	})
 }
 
-func (s *Service) requestSnapshot(d *fsm.Draft, db *fsm.DBInstance, name string, tags []types.Tag, final bool) (x *fsm.DBSnapshot, err error) {
+func (s *Service) requestSnapshot(d *fsm.Draft, db *rdsfsm.DBInstance, name string, tags []types.Tag, final bool) (x *rdsfsm.DBSnapshot, err error) {
 	if db.Origin != nil || db.Status == deleting {
 		return nil, errState(db)
 	}
 	if len(tags) == 0 && db.CopyTags {
 		tags = tagsOut(db.Tags)
 	}
-	x = &fsm.DBSnapshot{Source: db.Source(), Volume: db.Volume, Final: final, Status: creating}
+	x = &rdsfsm.DBSnapshot{Source: db.Source(), Volume: db.Volume, Final: final, Status: creating}
 	x.DBResource, err = snapshots.newHead(s, d, db.Account, name, tags)
 	snapshots.save(d, x)
 	return x, err
@@ -76,19 +77,19 @@ func (s *Service) DescribeDBSnapshots(
 	ctx context.Context, c *principal.Caller, in *sdk.DescribeDBSnapshotsInput,
 ) (out *sdk.DescribeDBSnapshotsOutput, err error) {
 	scope := s.scope(c)
-	table := filters[*fsm.DBSnapshot]{
-		"db-instance-id": func(x *fsm.DBSnapshot) []string {
-			return []string{x.Source.Name, scope.ARN(fsm.DBInstanceARN, x.Source.Name)}
+	table := filters[*rdsfsm.DBSnapshot]{
+		"db-instance-id": func(x *rdsfsm.DBSnapshot) []string {
+			return []string{x.Source.Name, scope.ARN(rdsfsm.DBInstanceARN, x.Source.Name)}
 		},
-		"db-snapshot-id":  func(x *fsm.DBSnapshot) []string { return []string{x.Name, scope.ARN(fsm.DBSnapshotARN, x.Name)} },
-		"dbi-resource-id": func(x *fsm.DBSnapshot) []string { return []string{x.Source.ID} },
-		"snapshot-type":   func(*fsm.DBSnapshot) []string { return []string{manual} },
-		"engine":          func(*fsm.DBSnapshot) []string { return []string{engineName} },
+		"db-snapshot-id":  func(x *rdsfsm.DBSnapshot) []string { return []string{x.Name, scope.ARN(rdsfsm.DBSnapshotARN, x.Name)} },
+		"dbi-resource-id": func(x *rdsfsm.DBSnapshot) []string { return []string{x.Source.ID} },
+		"snapshot-type":   func(*rdsfsm.DBSnapshot) []string { return []string{manual} },
+		"engine":          func(*rdsfsm.DBSnapshot) []string { return []string{engineName} },
 	}
 	q := query{scope, in.DBSnapshotIdentifier, in.Filters, in.Marker, in.MaxRecords}
 	q.restrict(map[string]*string{"db-instance-id": in.DBInstanceIdentifier, "dbi-resource-id": in.DbiResourceId, "snapshot-type": in.SnapshotType})
 	out = &sdk.DescribeDBSnapshotsOutput{DBSnapshots: []types.DBSnapshot{}}
-	out.Marker, err = snapshots.list(ctx, s, q, table, func(_ *fsm.View, x *fsm.DBSnapshot) {
+	out.Marker, err = snapshots.list(ctx, s, q, table, func(_ *fsm.View, x *rdsfsm.DBSnapshot) {
 		out.DBSnapshots = append(out.DBSnapshots, s.snapshotOut(x))
 	})
 	return out, err
@@ -117,13 +118,13 @@ func (s *Service) DescribeDBSnapshotAttributes(
 	})
 }
 
-func (s *Service) snapshotOut(x *fsm.DBSnapshot) types.DBSnapshot {
+func (s *Service) snapshotOut(x *rdsfsm.DBSnapshot) types.DBSnapshot {
 	config, shape, percent := &x.Source.Config, &x.Source.Config.Shape, int32(100)
 	if x.Status == creating {
 		percent = 0
 	}
 	return types.DBSnapshot{
-		DBSnapshotIdentifier: &x.Name, DBSnapshotArn: new(s.scopeOf(x.Account).ARN(fsm.DBSnapshotARN, x.Name)),
+		DBSnapshotIdentifier: &x.Name, DBSnapshotArn: new(s.scopeOf(x.Account).ARN(rdsfsm.DBSnapshotARN, x.Name)),
 		Status: &x.Status, PercentProgress: &percent, SnapshotType: new(manual), TagList: tagsOut(x.Tags),
 		SnapshotCreateTime: operation.Time(x.Created), OriginalSnapshotCreateTime: operation.Time(x.Created),
 		DBInstanceIdentifier: &x.Source.Name, DbiResourceId: &x.Source.ID, InstanceCreateTime: operation.Time(x.Source.Created),
@@ -135,7 +136,7 @@ func (s *Service) snapshotOut(x *fsm.DBSnapshot) types.DBSnapshot {
 }
 
 // tendSnapshot takes one step toward creating or deleting a snapshot.
-func (s *Service) tendSnapshot(ctx context.Context, x *fsm.DBSnapshot) error {
+func (s *Service) tendSnapshot(ctx context.Context, x *rdsfsm.DBSnapshot) error {
 	var taken []fsm.Snapshot // several, if a former leader has taken one too
 	var waits bool
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
@@ -145,24 +146,24 @@ func (s *Service) tendSnapshot(ctx context.Context, x *fsm.DBSnapshot) error {
 			}
 		}
 		volume, _ := fsm.Volumes.Get(v, x.Volume)
-		db, _ := fsm.DBInstanceByID(v, x.Source.ID)
+		db, _ := rdsfsm.DBInstanceByID(v, x.Source.ID)
 		waits = x.Final && volume.Attachment != nil && (db.Status == stopping || db.Status == deleting) ||
-			x.Status == deleting && isOrigin(v, x.Account, func(db *fsm.DBInstance) bool { return db.Origin.Snapshot == x.ID && db.Volume == "" })
+			x.Status == deleting && isOrigin(v, x.Account, func(db *rdsfsm.DBInstance) bool { return db.Origin.Snapshot == x.ID && db.Volume == "" })
 		return nil
 	})
 	switch {
 	case err != nil || waits:
 		return err
 	case len(taken) > 0 && (x.Status == deleting || taken[0].State == fsm.SnapshotError):
-		return s.call(ctx, s.cfg.Compute, &ec2.DeleteSnapshotInput{SnapshotId: new(string(taken[0].ID))})
+		return s.account().Call(ctx, &ec2.DeleteSnapshotInput{SnapshotId: new(string(taken[0].ID))})
 	case len(taken) == 0 && x.Status == creating:
-		return s.call(ctx, s.cfg.Compute, &ec2.CreateSnapshotInput{VolumeId: new(string(x.Volume)), Description: &x.ID})
+		return s.account().Call(ctx, &ec2.CreateSnapshotInput{VolumeId: new(string(x.Volume)), Description: &x.ID})
 	}
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
-		switch now, _ := fsm.DBSnapshots.Read(d, x.Key()); {
+		switch now, _ := rdsfsm.DBSnapshots.Read(d, x.Key()); {
 		case now.Rev != x.Rev:
 		case x.Status == deleting:
-			fsm.DBSnapshots.Remove(d, x.Key())
+			rdsfsm.DBSnapshots.Remove(d, x.Key())
 		case taken[0].State == fsm.SnapshotCompleted:
 			now.Snapshot, now.Status = taken[0].ID, available
 			snapshots.save(d, &now)
@@ -172,7 +173,7 @@ func (s *Service) tendSnapshot(ctx context.Context, x *fsm.DBSnapshot) error {
 }
 
 // isOrigin reports whether one of an account's DB instances is still being restored from what match looks for.
-func isOrigin(v *fsm.View, account fsm.AccountID, match func(*fsm.DBInstance) bool) bool {
+func isOrigin(v *fsm.View, account fsm.AccountID, match func(*rdsfsm.DBInstance) bool) bool {
 	for _, db := range instances.ofAccount(v, account) {
 		if db.Origin != nil && db.Status != deleting && match(db) {
 			return true

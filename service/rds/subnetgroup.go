@@ -13,6 +13,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/ec2/network"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 const (
@@ -37,7 +38,7 @@ func (s *Service) CreateDBSubnetGroup(
 	}
 	out := &sdk.CreateDBSubnetGroupOutput{}
 	return out, s.steps.Change(ctx, func(d *fsm.Draft) (err error) {
-		x := &fsm.DBSubnetGroup{Description: *in.DBSubnetGroupDescription}
+		x := &rdsfsm.DBSubnetGroup{Description: *in.DBSubnetGroupDescription}
 		if x.DBResource, err = subnetGroups.newHead(s, d, fsm.AccountID(c.Account), *in.DBSubnetGroupName, in.Tags); err != nil {
 			return err
 		}
@@ -46,7 +47,7 @@ func (s *Service) CreateDBSubnetGroup(
 	})
 }
 
-func (s *Service) saveSubnetGroup(d *fsm.Draft, x *fsm.DBSubnetGroup, ids []string) (*types.DBSubnetGroup, error) {
+func (s *Service) saveSubnetGroup(d *fsm.Draft, x *rdsfsm.DBSubnetGroup, ids []string) (*types.DBSubnetGroup, error) {
 	if err := checkDescription(x.Description); err != nil {
 		return nil, err
 	}
@@ -80,7 +81,7 @@ func (s *Service) ModifyDBSubnetGroup(
 		if err != nil {
 			return err
 		}
-		for _, db := range fsm.DBInstances.ReadBy(d, fsm.ByAccount, c.Account) {
+		for _, db := range rdsfsm.DBInstances.ReadBy(d, fsm.ByAccount, c.Account) {
 			if n, _ := fsm.Interfaces.Get(d.View(), db.Interface); db.SubnetGroup == x.Name && !slices.Contains(in.SubnetIds, string(n.Subnet)) {
 				return bad("SubnetAlreadyInUse", "The subnet %s is in use by DB instance %s, so it must stay in the group.", n.Subnet, db.Name)
 			}
@@ -100,13 +101,13 @@ func (s *Service) DeleteDBSubnetGroup(
 		if err != nil {
 			return err
 		}
-		for _, db := range fsm.DBInstances.ReadBy(d, fsm.ByAccount, c.Account) {
+		for _, db := range rdsfsm.DBInstances.ReadBy(d, fsm.ByAccount, c.Account) {
 			if db.SubnetGroup == x.Name {
 				return bad("InvalidDBSubnetGroupStateFault",
 					"Cannot delete the subnet group '%s' because at least one database instance: %s is still using it.", x.Name, db.Name)
 			}
 		}
-		fsm.DBSubnetGroups.Remove(d, x.Key())
+		rdsfsm.DBSubnetGroups.Remove(d, x.Key())
 		return nil
 	})
 }
@@ -117,13 +118,13 @@ func (s *Service) DescribeDBSubnetGroups(
 ) (out *sdk.DescribeDBSubnetGroupsOutput, err error) {
 	out = &sdk.DescribeDBSubnetGroupsOutput{DBSubnetGroups: []types.DBSubnetGroup{}}
 	q := query{s.scope(c), in.DBSubnetGroupName, in.Filters, in.Marker, in.MaxRecords}
-	out.Marker, err = subnetGroups.list(ctx, s, q, nil, func(v *fsm.View, x *fsm.DBSubnetGroup) {
+	out.Marker, err = subnetGroups.list(ctx, s, q, nil, func(v *fsm.View, x *rdsfsm.DBSubnetGroup) {
 		out.DBSubnetGroups = append(out.DBSubnetGroups, s.subnetGroupOut(v, x))
 	})
 	return out, err
 }
 
-func subnetsOf(v *fsm.View, x *fsm.DBSubnetGroup) (out []fsm.Subnet) {
+func subnetsOf(v *fsm.View, x *rdsfsm.DBSubnetGroup) (out []fsm.Subnet) {
 	for _, id := range x.Subnets {
 		if subnet, ok := fsm.Subnets.Get(v, id); ok {
 			out = append(out, subnet)
@@ -132,10 +133,10 @@ func subnetsOf(v *fsm.View, x *fsm.DBSubnetGroup) (out []fsm.Subnet) {
 	return out
 }
 
-func (s *Service) subnetGroupOut(v *fsm.View, x *fsm.DBSubnetGroup) types.DBSubnetGroup {
+func (s *Service) subnetGroupOut(v *fsm.View, x *rdsfsm.DBSubnetGroup) types.DBSubnetGroup {
 	out := types.DBSubnetGroup{
 		DBSubnetGroupName: &x.Name, DBSubnetGroupDescription: &x.Description, VpcId: new(string(x.VPC)),
-		DBSubnetGroupArn:  new(s.scopeOf(x.Account).ARN(fsm.DBSubnetGroupARN, x.Name)),
+		DBSubnetGroupArn:  new(s.scopeOf(x.Account).ARN(rdsfsm.DBSubnetGroupARN, x.Name)),
 		SubnetGroupStatus: new("Complete"), SupportedNetworkTypes: []string{networkType},
 	}
 	for _, subnet := range subnetsOf(v, x) {
@@ -148,7 +149,7 @@ func (s *Service) subnetGroupOut(v *fsm.View, x *fsm.DBSubnetGroup) types.DBSubn
 }
 
 // subnetGroupFor returns the group of a new DB instance. The default one follows the default VPC.
-func (s *Service) subnetGroupFor(d *fsm.Draft, scope fsm.DBScope, given *string) (*fsm.DBSubnetGroup, error) {
+func (s *Service) subnetGroupFor(d *fsm.Draft, scope rdsfsm.DBScope, given *string) (*rdsfsm.DBSubnetGroup, error) {
 	if name := aws.ToString(given); name != "" && name != defaultSubnetGroup {
 		return subnetGroups.read(d, scope, name)
 	}
@@ -159,7 +160,7 @@ func (s *Service) subnetGroupFor(d *fsm.Draft, scope fsm.DBScope, given *string)
 	}
 	x, err := subnetGroups.read(d, scope, defaultSubnetGroup)
 	if err != nil {
-		x = &fsm.DBSubnetGroup{Description: defaultSubnetGroup}
+		x = &rdsfsm.DBSubnetGroup{Description: defaultSubnetGroup}
 		if x.DBResource, err = subnetGroups.newHead(s, d, scope.Account, defaultSubnetGroup, nil); err != nil {
 			return nil, err
 		}

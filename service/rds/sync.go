@@ -9,7 +9,9 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/fsm"
-	"hive/internal/dbagent"
+	"hive/service/managed"
+	"hive/service/rds/dbagent"
+	"hive/service/rds/rdsfsm"
 )
 
 const (
@@ -31,7 +33,7 @@ func (s *Service) sync(ctx context.Context, x site) error {
 		if x.Status != available { // it is booting
 			return nil
 		}
-		return errors.Join(err, s.update(ctx, x.DBInstance, func(_ *fsm.Draft, x *fsm.DBInstance) error {
+		return errors.Join(err, s.update(ctx, x.DBInstance, func(_ *fsm.Draft, x *rdsfsm.DBInstance) error {
 			x.Problem = "The database's host does not respond."
 			return nil
 		}))
@@ -54,10 +56,10 @@ func (s *Service) sync(ctx context.Context, x site) error {
 			return err
 		}
 	}
-	return s.update(ctx, x.DBInstance, func(d *fsm.Draft, db *fsm.DBInstance) error {
+	return s.update(ctx, x.DBInstance, func(d *fsm.Draft, db *rdsfsm.DBInstance) error {
 		conclude(db, &seen, done)
 		if db.Status == available || db.Status == storageFull {
-			s.maintain(d.View(), db, x.guest.Image, &seen)
+			s.maintain(d, db, x.guest.Image, &seen)
 		}
 		return s.recordBackups(d, db, seen.Backups)
 	})
@@ -85,14 +87,14 @@ func (s *Service) specOf(ctx context.Context, x site, seen *dbagent.Status) (spe
 	if err == nil && x.Backup != "" {
 		daily, _ := parseWindow(x.Config.BackupWindow, dayMinutes)
 		spec.Backups = &dbagent.Backups{Days: int(x.Config.Retention), From: daily.from, To: daily.to}
-		spec.Backups.Repository, err = s.repository(ctx, x.Backup, writeActions)
+		spec.Backups.Repository, err = s.repository(ctx, x.Backup, managed.Write)
 	}
 	if x.Origin == nil || err != nil {
 		return spec, err
 	}
 	spec.Origin = &dbagent.Origin{Database: x.Config.Database, Snapshot: x.Origin.Snapshot != ""}
 	if x.Origin.Backup != "" {
-		source, err := s.repository(ctx, x.Origin.Backup, readActions)
+		source, err := s.repository(ctx, x.Origin.Backup, managed.Read)
 		spec.Origin.Restore, spec.Origin.Time = &source, time.UnixMilli(x.Origin.Time)
 		return spec, err
 	}
@@ -100,7 +102,7 @@ func (s *Service) specOf(ctx context.Context, x site, seen *dbagent.Status) (spe
 }
 
 // conclude derives the status of a DB instance from what its agent reports.
-func conclude(x *fsm.DBInstance, seen *dbagent.Status, done bool) {
+func conclude(x *rdsfsm.DBInstance, seen *dbagent.Status, done bool) {
 	problem := cmp.Or(seen.Problem, seen.Backups.Problem)
 	x.Problem = strings.ToValidUTF8(problem[:min(len(problem), maxProblem)], "")
 	if done {
@@ -112,7 +114,7 @@ func conclude(x *fsm.DBInstance, seen *dbagent.Status, done bool) {
 	case done:
 		x.Status = available
 	case !seen.Failed:
-	case x.Origin != nil && *x.Origin != fsm.DBOrigin{}:
+	case x.Origin != nil && *x.Origin != rdsfsm.DBOrigin{}:
 		x.Status = badRestore
 	case !strings.HasPrefix(x.ParameterGroup, defaultGroupPrefix):
 		x.Status = badParameters
@@ -122,8 +124,8 @@ func conclude(x *fsm.DBInstance, seen *dbagent.Status, done bool) {
 }
 
 // maintain grows storage that is nearly full. In the maintenance window it applies pending changes and new images.
-func (s *Service) maintain(v *fsm.View, x *fsm.DBInstance, running fsm.ImageID, seen *dbagent.Status) {
-	next := *x
+func (s *Service) maintain(d *fsm.Draft, x *rdsfsm.DBInstance, running fsm.ImageID, seen *dbagent.Status) {
+	next, v := *x, d.View()
 	if size := x.Config.Shape.Storage; size < x.MaxStorage && seen.Usage.FreeStorage < seen.Usage.Storage/10 && seen.Revision == x.Revision {
 		next.Config.Shape.Storage = min(size+max(10, size/10), x.MaxStorage)
 		if x.Pending != nil {
@@ -134,6 +136,9 @@ func (s *Service) maintain(v *fsm.View, x *fsm.DBInstance, running fsm.ImageID, 
 	weekly, _ := parseWindow(x.MaintenanceWindow, weekMinutes)
 	keys := keyUser{region: s.cfg.Region, account: x.Account}
 	if weekly.has(minuteOfWeek(s.cfg.Clock())) && keys.useStorage(v, &x.Config) == nil {
+		if next.EndsBackups {
+			next.Config.Retention, next.EndsBackups = 0, false
+		}
 		if next.Pending != nil {
 			applyPending(&next)
 		}
@@ -141,20 +146,22 @@ func (s *Service) maintain(v *fsm.View, x *fsm.DBInstance, running fsm.ImageID, 
 			next.Config.Shape.Version, next.Launch = e.version, x.Launch+1
 		}
 	}
-	if next.Config.Shape == x.Config.Shape && next.Launch == x.Launch {
+	if next.Config == x.Config && next.Launch == x.Launch {
 		return
 	}
-	if err := fsm.SaveDBInstance(fsm.NewDraft(v), &next); err != nil { // only to check the quotas
+	if err := rdsfsm.SaveDBInstance(fsm.NewDraft(v), &next); err != nil { // only to check the quotas
 		x.Problem = "A change of class or storage would exceed the account's quota of vCPUs or storage."
 		return
 	}
 	next.Status, next.Revision = modifying, x.Revision+1
-	*x = next
+	if *x = next; x.Config.Retention == 0 {
+		releaseBackups(d, x, false)
+	}
 }
 
 // recordBackups records which times can be restored. Backups that no longer match the data are retained and replaced.
-func (s *Service) recordBackups(d *fsm.Draft, db *fsm.DBInstance, seen dbagent.BackupStatus) error {
-	x, ok := fsm.DBBackupByID(d.View(), db.Backup)
+func (s *Service) recordBackups(d *fsm.Draft, db *rdsfsm.DBInstance, seen dbagent.BackupStatus) error {
+	x, ok := rdsfsm.DBBackupByID(d.View(), db.Backup)
 	switch {
 	case !ok || x.Bucket != seen.Bucket || x.Status != backupsActive:
 	case seen.Diverged:

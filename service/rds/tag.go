@@ -11,6 +11,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/rds/rdsfsm"
 )
 
 func adding(tags []types.Tag) operation.TagChange {
@@ -25,16 +26,16 @@ func tagsOut(tags []fsm.Tag) []types.Tag {
 // taggable is a kind without its type.
 type taggable interface {
 	// edit returns the common part of a resource, and a function that saves changes of it.
-	edit(d *fsm.Draft, scope fsm.DBScope, arn string) (head *fsm.DBResource, save func(), err error)
-	heads(v *fsm.View, account fsm.AccountID) []*fsm.DBResource
+	edit(d *fsm.Draft, scope rdsfsm.DBScope, arn string) (head *rdsfsm.DBResource, save func(), err error)
+	heads(v *fsm.View, account fsm.AccountID) []*rdsfsm.DBResource
 }
 
 var taggables = map[string]taggable{
-	fsm.DBInstanceARN: instances, fsm.DBSnapshotARN: snapshots, fsm.DBBackupARN: backups,
-	fsm.DBSubnetGroupARN: subnetGroups, fsm.DBParameterGroupARN: parameterGroups,
+	rdsfsm.DBInstanceARN: instances, rdsfsm.DBSnapshotARN: snapshots, rdsfsm.DBBackupARN: backups,
+	rdsfsm.DBSubnetGroupARN: subnetGroups, rdsfsm.DBParameterGroupARN: parameterGroups,
 }
 
-func (k kind[T, P]) edit(d *fsm.Draft, scope fsm.DBScope, arn string) (*fsm.DBResource, func(), error) {
+func (k kind[T, P]) edit(d *fsm.Draft, scope rdsfsm.DBScope, arn string) (*rdsfsm.DBResource, func(), error) {
 	x, err := k.find(d.View(), scope, arn)
 	if err != nil {
 		return nil, nil, err
@@ -42,11 +43,11 @@ func (k kind[T, P]) edit(d *fsm.Draft, scope fsm.DBScope, arn string) (*fsm.DBRe
 	return x.Head(), func() { k.save(d, x) }, nil
 }
 
-func (k kind[T, P]) heads(v *fsm.View, account fsm.AccountID) []*fsm.DBResource {
+func (k kind[T, P]) heads(v *fsm.View, account fsm.AccountID) []*rdsfsm.DBResource {
 	return operation.Each(k.ofAccount(v, account), P.Head)
 }
 
-func (s *Service) tagged(d *fsm.Draft, c *principal.Caller, arn string) (*fsm.DBResource, func(), error) {
+func (s *Service) tagged(d *fsm.Draft, c *principal.Caller, arn string) (*rdsfsm.DBResource, func(), error) {
 	parsed, _ := principal.ParseARN(arn)
 	k := taggables[parsed.Type]
 	if k == nil || parsed.Service != "rds" {
@@ -61,7 +62,7 @@ func (s *Service) ListTagsForResource(
 ) (*sdk.ListTagsForResourceOutput, error) {
 	out := &sdk.ListTagsForResourceOutput{TagList: []types.Tag{}}
 	return out, s.steps.Read(ctx, func(v *fsm.View) error {
-		if strings.HasPrefix(*in.ResourceName, s.scope(c).ARN(fsm.DBParameterGroupARN, defaultGroupPrefix)) {
+		if strings.HasPrefix(*in.ResourceName, s.scope(c).ARN(rdsfsm.DBParameterGroupARN, defaultGroupPrefix)) {
 			return nil
 		}
 		head, _, err := s.tagged(fsm.NewDraft(v), c, *in.ResourceName)
@@ -86,7 +87,7 @@ func (s *Service) RemoveTagsFromResource(
 	return &sdk.RemoveTagsFromResourceOutput{}, s.Retag(ctx, c, *in.ResourceName, operation.TagChange{Remove: in.TagKeys})
 }
 
-// Retag implements tagging.Source. The authorizer resolves an ARN in the same way.
+// Retag implements service.TagSource. The authorizer resolves an ARN in the same way.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		head, save, err := s.tagged(d, c, arn)
@@ -99,7 +100,7 @@ func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, ch
 	})
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
 	for arnType, k := range taggables {
 		for _, head := range k.heads(v, owner) {

@@ -11,6 +11,7 @@ import (
 	"hive/fsm"
 	"hive/internal/reconcile"
 	"hive/internal/supervise"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // maxProbes bounds the leader's concurrent connections. One account can use at most maxHealthChecks of them.
@@ -21,7 +22,7 @@ func (s *Service) Controllers() []reconcile.Loop {
 	p := &prober{Service: s}
 	probes := s.Controller("route53-probes", p.pass)
 	probes.Interval, probes.Reset = time.Second, func() { p.progress = nil }
-	return []reconcile.Loop{probes, s.Controller("route53-health", s.follow, fsm.DNSHealthChecks, fsm.Alarms)}
+	return []reconcile.Loop{probes, s.Controller("route53-health", s.follow, fsm.DNSHealthChecks, alarmfsm.Alarms)}
 }
 
 func allChecks(v *fsm.View) (out []*healthCheck, err error) {
@@ -70,7 +71,7 @@ func observeChildren(v *fsm.View, x *healthCheck) fsm.HealthObservation {
 }
 
 func observeAlarm(v *fsm.View, x *healthCheck) fsm.HealthObservation {
-	alarm, _ := fsm.Alarms.Get(v, fsm.AlarmKey(x.Account, *x.config.AlarmIdentifier.Name))
+	alarm, _ := alarmfsm.Alarms.Get(v, alarmfsm.AlarmKey(x.Account, *x.config.AlarmIdentifier.Name))
 	if alarm.State == "OK" || alarm.State == "ALARM" {
 		return result(alarm.State == "OK", "The alarm is in the state %s.", alarm.State)
 	}

@@ -22,6 +22,7 @@ import (
 	"hive/awsd/operation"
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/cloudwatch/alarmfsm"
 )
 
 // testNetwork maps host names to the test's own servers, and permits nothing else.
@@ -145,8 +146,8 @@ func TestCalculatedChecksFollowAlarms(t *testing.T) {
 		c.update.HealthCheckId = &child
 		_, err := r.client.UpdateHealthCheck(t.Context(), &c.update)
 		r.decide(func(d *fsm.Draft) {
-			x := fsm.Alarm{ID: "alarm-1", Account: ec2test.AliceID, Name: "errors", State: c.state}
-			fsm.Alarms.Save(d, fsm.AlarmKey(x.Account, x.Name), x)
+			x := alarmfsm.Alarm{ID: "alarm-1", Account: ec2test.AliceID, Name: "errors", State: c.state}
+			alarmfsm.Alarms.Save(d, alarmfsm.AlarmKey(x.Account, x.Name), x)
 		})
 		r.NoError(cmp.Or(err, r.service.follow(t.Context()), r.service.follow(t.Context())))
 		r.wantHealth(parent, c.healthy)

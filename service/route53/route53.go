@@ -9,10 +9,12 @@ import (
 	"io"
 	"iter"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/route53"
 	"github.com/aws/aws-sdk-go-v2/service/route53/types"
 
 	"hive/awsd/api/route53api"
@@ -37,6 +39,15 @@ type Service struct {
 // New returns a Service.
 func New(cfg service.Env) *Service {
 	return &Service{Env: cfg, steps: operation.NewSteps(cfg.Control, route53api.API().Service, refusals)}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: route53api.API(), Handlers: route53api.Bind(s),
+		Tags: service.TagSources{"route53": s}, Controllers: s.Controllers(),
+		Growth: onlyDeletes,
+	}
 }
 
 var refusals = operation.Refusals{
@@ -147,4 +158,11 @@ func changeOut(x fsm.ZoneChange, status types.ChangeStatus) *types.ChangeInfo {
 		out.Comment = &x.Comment
 	}
 	return out
+}
+
+func onlyDeletes(_ string, in any) (bytes int, known bool) {
+	batch, ok := in.(*sdk.ChangeResourceRecordSetsInput)
+	return 0, ok && !slices.ContainsFunc(batch.ChangeBatch.Changes, func(c types.Change) bool {
+		return c.Action != types.ChangeActionDelete
+	})
 }

@@ -76,7 +76,7 @@ func tagIn(t types.Tag) fsm.Tag {
 
 func tagOut(t fsm.Tag) types.Tag { return types.Tag{Key: &t.Key, Value: &t.Value} }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
 	for _, z := range fsm.HostedZones.Scan(v, fsm.HostedZoneKey(owner, "")) {
 		visit(zoneARN+string(z.ID), z.Tags)
@@ -86,7 +86,7 @@ func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if id, ok := strings.CutPrefix(arn, checkARN); ok {

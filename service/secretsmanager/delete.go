@@ -13,6 +13,7 @@ import (
 	"hive/awsd/operation"
 	"hive/fsm"
 	"hive/internal/reconcile"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 // Limits of the recovery window, in days. The longest is the default.
@@ -48,11 +49,11 @@ func (s *Service) deleteNow(ctx context.Context, c *principal.Caller, id string)
 		out.Name = &id
 	}
 	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		if x, ok := fsm.FindSecret(d.View(), fsm.AccountID(c.Account), id); x.Owner != "" {
+		if x, ok := secretsfsm.FindSecret(d.View(), fsm.AccountID(c.Account), id); x.Owner != "" {
 			return errOwned
 		} else if ok {
 			out.ARN, out.Name = &x.ARN, &x.Name
-			fsm.Secrets.Remove(d, x.Key())
+			secretsfsm.Secrets.Remove(d, x.Key())
 		}
 		return nil
 	})
@@ -68,7 +69,7 @@ func (s *Service) RestoreSecret(
 
 // setDeletion schedules a deletion, or cancels it if at is 0. A scheduled deletion keeps its date, so that a request can
 // be repeated.
-func (s *Service) setDeletion(ctx context.Context, c *principal.Caller, id string, at int64) (x fsm.Secret, err error) {
+func (s *Service) setDeletion(ctx context.Context, c *principal.Caller, id string, at int64) (x secretsfsm.Secret, err error) {
 	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if x, err = find(d.View(), c, id); err != nil || (x.Deletion == 0) == (at == 0) {
 			return err
@@ -77,7 +78,7 @@ func (s *Service) setDeletion(ctx context.Context, c *principal.Caller, id strin
 			return errOwned
 		}
 		x.Deletion, x.Changed = at, s.now()
-		fsm.Secrets.Save(d, x.Key(), x)
+		secretsfsm.Secrets.Save(d, x.Key(), x)
 		return nil
 	})
 	return x, err
@@ -92,10 +93,10 @@ func (s *Service) Controller() reconcile.Loop {
 
 func (s *Service) deleteExpired(ctx context.Context) error {
 	now := s.cfg.ExpiryClock().UnixMilli()
-	expired := func(x *fsm.Secret) bool { return x.Deletion != 0 && x.Deletion <= now }
+	expired := func(x *secretsfsm.Secret) bool { return x.Deletion != 0 && x.Deletion <= now }
 	var due []string
 	err := s.cfg.Control.View(func(v *fsm.View) error {
-		for key, x := range fsm.Secrets.Scan(v, "") {
+		for key, x := range secretsfsm.Secrets.Scan(v, "") {
 			if expired(&x) {
 				due = append(due, key)
 			}
@@ -107,8 +108,8 @@ func (s *Service) deleteExpired(ctx context.Context) error {
 			break
 		}
 		err = s.steps.Change(ctx, func(d *fsm.Draft) error {
-			if x, _ := fsm.Secrets.Read(d, key); expired(&x) {
-				fsm.Secrets.Remove(d, key)
+			if x, _ := secretsfsm.Secrets.Read(d, key); expired(&x) {
+				secretsfsm.Secrets.Remove(d, key)
 			}
 			return nil
 		})

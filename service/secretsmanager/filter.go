@@ -10,6 +10,7 @@ import (
 
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 const maxFilterValue = 512
@@ -45,11 +46,11 @@ func parseFilters(in []types.Filter) (out filters, err error) {
 	return out, nil
 }
 
-func (all filters) match(x *fsm.Secret) bool {
+func (all filters) match(x *secretsfsm.Secret) bool {
 	return !slices.ContainsFunc(all, func(f filter) bool { return !f.match(x) })
 }
 
-func (f filter) match(x *fsm.Secret) bool {
+func (f filter) match(x *secretsfsm.Secret) bool {
 	have := f.terms(f.attributes(x)...)
 	missing := func(prefix string) bool {
 		i, _ := slices.BinarySearch(have, prefix)
@@ -60,7 +61,7 @@ func (f filter) match(x *fsm.Secret) bool {
 }
 
 // attributes returns the texts of a secret that the filter searches.
-func (f filter) attributes(x *fsm.Secret) []string {
+func (f filter) attributes(x *secretsfsm.Secret) []string {
 	keys := operation.Each(x.Tags, func(t fsm.Tag) string { return t.Key })
 	values := operation.Each(x.Tags, func(t fsm.Tag) string { return t.Value })
 	switch f.key {

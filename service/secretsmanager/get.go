@@ -16,6 +16,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 const maxBatch = 20
@@ -25,9 +26,9 @@ func noValue(by, name string) error {
 }
 
 // selectVersion returns the version that a request names, by default the current one.
-func selectVersion(x *fsm.Secret, id, stage *string) (*fsm.SecretVersion, error) {
+func selectVersion(x *secretsfsm.Secret, id, stage *string) (*secretsfsm.SecretVersion, error) {
 	if id == nil {
-		label := cmp.Or(aws.ToString(stage), fsm.StageCurrent)
+		label := cmp.Or(aws.ToString(stage), secretsfsm.StageCurrent)
 		if version := x.Staged(label); version != nil {
 			return version, nil
 		}
@@ -49,8 +50,8 @@ func (s *Service) GetSecretValue(
 	ctx context.Context, c *principal.Caller, in *sdk.GetSecretValueInput,
 ) (*sdk.GetSecretValueOutput, error) {
 	var (
-		x       fsm.Secret
-		version *fsm.SecretVersion
+		x       secretsfsm.Secret
+		version *secretsfsm.SecretVersion
 		content value
 	)
 	if err := s.steps.Group.ReadIndex(ctx); err != nil {
@@ -85,16 +86,16 @@ func (s *Service) GetSecretValue(
 }
 
 // noteAccess records the first read of a version on each day. An application gets its secret even if that fails.
-func (s *Service) noteAccess(ctx context.Context, read *fsm.Secret, version *fsm.SecretVersion) {
+func (s *Service) noteAccess(ctx context.Context, read *secretsfsm.Secret, version *secretsfsm.SecretVersion) {
 	today := s.cfg.Clock().Truncate(24 * time.Hour).UnixMilli()
 	if version.Accessed >= today {
 		return
 	}
 	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
-		x, _ := fsm.Secrets.Read(d, read.Key())
+		x, _ := secretsfsm.Secrets.Read(d, read.Key())
 		if now := x.Version(version.ID); x.ID == read.ID && now != nil && now.Accessed < today {
 			x.Accessed, now.Accessed = today, today
-			fsm.Secrets.Save(d, x.Key(), x)
+			secretsfsm.Secrets.Save(d, x.Key(), x)
 		}
 		return nil
 	})

@@ -8,6 +8,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 const managedKey = "alias/aws/secretsmanager"
@@ -70,7 +71,7 @@ func (s *Service) keyScope(owner fsm.AccountID) fsm.KeyScope {
 
 func (k *crypter) scope() fsm.KeyScope { return k.keyScope(fsm.AccountID(k.caller.Account)) }
 
-func (k *crypter) permit(v *fsm.View, x *fsm.Secret, version *fsm.SecretVersion, operations ...string) error {
+func (k *crypter) permit(v *fsm.View, x *secretsfsm.Secret, version *secretsfsm.SecretVersion, operations ...string) error {
 	if k.trusted {
 		return nil
 	}
@@ -88,24 +89,16 @@ func (k *crypter) permit(v *fsm.View, x *fsm.Secret, version *fsm.SecretVersion,
 
 // key returns a usable key of the account, or nil for the AWS managed key. code is that of its errors.
 func (k *crypter) key(v *fsm.View, name, code string) (*fsm.CustomerKey, error) {
-	x, ok := k.scope().Resolve(v, cmp.Or(name, managedKey))
-	switch {
-	case !ok:
-		return nil, bad(code, "The account has no KMS key %s.", name)
-	case x == nil:
-	case !x.Symmetric():
-		return nil, bad(code, "The KMS key %s has the key spec %s. Use a symmetric encryption key.", name, x.Spec)
-	case x.PendingImport():
-		return nil, bad(code, "The KMS key %s is pending import. Import its key material.", name)
-	case x.Disabled || x.Deletion != 0:
-		return nil, bad(code, "The KMS key %s is disabled or pending deletion: enable it.", name)
+	x, fault := k.scope().Usable(v, cmp.Or(name, managedKey))
+	if fault != fsm.KeyUsable {
+		return nil, bad(code, "The KMS key %s %s.", name, fault)
 	}
 	return x, nil
 }
 
 // seal stores the value of a version under the secret's present key, and sets the version's key. The cluster's seal key
 // also covers what a customer managed key has encrypted, so rotations and backups treat all values alike.
-func (k *crypter) seal(d *fsm.Draft, x *fsm.Secret, version *fsm.SecretVersion, content value) error {
+func (k *crypter) seal(d *fsm.Draft, x *secretsfsm.Secret, version *secretsfsm.SecretVersion, content value) error {
 	key, err := k.key(d.View(), x.KeyName, encryptionFailure)
 	if err != nil {
 		return err
@@ -113,24 +106,24 @@ func (k *crypter) seal(d *fsm.Draft, x *fsm.Secret, version *fsm.SecretVersion, 
 	data, at := content.data, x.ValueKey(version.ID)
 	if version.Key = ""; key != nil {
 		version.Key = key.ID
-		if data, err = k.cfg.Keys.Encrypt(key, data, fsm.SecretValueContext(at)); err != nil {
+		if data, err = k.cfg.Keys.Encrypt(key, data, secretsfsm.SecretValueContext(at)); err != nil {
 			return fmt.Errorf("encrypt a secret: %w", err)
 		}
 	}
 	if err := k.permit(d.View(), x, version, "GenerateDataKey", "Decrypt"); err != nil {
 		return err
 	}
-	if data, err = k.cfg.Sealer.Seal(data, fsm.SecretValueContext(at)); err != nil {
+	if data, err = k.cfg.Sealer.Seal(data, secretsfsm.SecretValueContext(at)); err != nil {
 		return fmt.Errorf("seal a secret: %w", err)
 	}
-	fsm.SecretValues.Save(d, at, fsm.SecretValue{
+	secretsfsm.SecretValues.Save(d, at, secretsfsm.SecretValue{
 		Account: x.Account, Sealed: data, Binary: content.binary, KiB: int64(len(content.data)+1023) / 1024,
 	})
 	return nil
 }
 
 // open returns the value of a version.
-func (k *crypter) open(v *fsm.View, x *fsm.Secret, version *fsm.SecretVersion) (value, error) {
+func (k *crypter) open(v *fsm.View, x *secretsfsm.Secret, version *secretsfsm.SecretVersion) (value, error) {
 	key, err := k.key(v, string(version.Key), decryptionFailure)
 	if err != nil {
 		return value{}, err
@@ -139,13 +132,13 @@ func (k *crypter) open(v *fsm.View, x *fsm.Secret, version *fsm.SecretVersion) (
 		return value{}, err
 	}
 	at := x.ValueKey(version.ID)
-	stored, ok := fsm.SecretValues.Get(v, at)
+	stored, ok := secretsfsm.SecretValues.Get(v, at)
 	if !ok {
 		return value{}, fmt.Errorf("version %s of %s has no value", version.ID, x.ARN)
 	}
-	data, err := k.cfg.Sealer.Open(stored.Sealed, fsm.SecretValueContext(at))
+	data, err := k.cfg.Sealer.Open(stored.Sealed, secretsfsm.SecretValueContext(at))
 	if err == nil && key != nil {
-		data, err = k.cfg.Keys.Decrypt(key, data, fsm.SecretValueContext(at))
+		data, err = k.cfg.Keys.Decrypt(key, data, secretsfsm.SecretValueContext(at))
 	}
 	if err != nil {
 		return value{}, fmt.Errorf("decrypt version %s of %s: %w", version.ID, x.ARN, err)

@@ -12,6 +12,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 // listed is the place of a secret in a listing.
@@ -32,7 +33,7 @@ func (s *Service) ListSecrets(
 	out := &sdk.ListSecretsOutput{}
 	return out, s.steps.Read(ctx, func(v *fsm.View) error {
 		var rows []listed
-		for key, x := range fsm.Secrets.By(v, fsm.ByAccount, c.Account) {
+		for key, x := range secretsfsm.Secrets.By(v, fsm.ByAccount, c.Account) {
 			if (x.Deletion == 0 || aws.ToBool(in.IncludePlannedDeletion)) && filters.match(&x) {
 				rows = append(rows, listed{orderOf(&x, in.SortBy), key})
 			}
@@ -46,14 +47,14 @@ func (s *Service) ListSecrets(
 		}
 		rows, out.NextToken = operation.Cut(page, rows, order)
 		out.SecretList = operation.Each(rows, func(row listed) types.SecretListEntry {
-			x, _ := fsm.Secrets.Get(v, row.key)
+			x, _ := secretsfsm.Secrets.Get(v, row.key)
 			return entryOf(&x)
 		})
 		return nil
 	})
 }
 
-func orderOf(x *fsm.Secret, by types.SortByType) string {
+func orderOf(x *secretsfsm.Secret, by types.SortByType) string {
 	switch by {
 	case types.SortByTypeName:
 		return x.Name
@@ -68,7 +69,7 @@ func orderOf(x *fsm.Secret, by types.SortByType) string {
 // sortKey sorts by time, and then by name.
 func sortKey(ms int64, name string) string { return fmt.Sprintf("%015d%s", ms, name) }
 
-func entryOf(x *fsm.Secret) types.SecretListEntry {
+func entryOf(x *secretsfsm.Secret) types.SecretListEntry {
 	e := types.SecretListEntry{
 		ARN: &x.ARN, Name: &x.Name, Description: operation.Optional(x.Description), KmsKeyId: operation.Optional(x.KeyName),
 		CreatedDate: operation.Time(x.Created), LastChangedDate: operation.Time(x.Changed),

@@ -9,7 +9,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/secretsmanager"
 	"github.com/aws/aws-sdk-go-v2/service/secretsmanager/types"
 
-	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 func (r *rig) wantNames(in *sdk.ListSecretsInput, want string) {
@@ -34,7 +34,7 @@ func TestListingsAreSortedAndPaged(t *testing.T) {
 	}
 	r.ok(r.DeleteSecret(t.Context(), &sdk.DeleteSecretInput{SecretId: aws.String("gone")}))
 	r.ok(r.put("b", "y"))
-	r.wantValue("a", fsm.StageCurrent, "x")
+	r.wantValue("a", secretsfsm.StageCurrent, "x")
 	r.wantNames(&sdk.ListSecretsInput{MaxResults: one}, "b c a")
 	r.wantNames(&sdk.ListSecretsInput{MaxResults: one, SortOrder: "desc", IncludePlannedDeletion: aws.Bool(true)}, "gone a c b")
 	r.wantNames(&sdk.ListSecretsInput{SortBy: types.SortByTypeName}, "a b c")
@@ -69,7 +69,7 @@ func FuzzEveryWordOfADescriptionFindsIt(f *testing.F) {
 	f.Add("ÄrgerÜber İ\xff")
 	f.Fuzz(func(t *testing.T, text string) {
 		all, err := parseFilters([]types.Filter{{Key: "description", Values: []string{" " + text}}})
-		if err == nil && all.match(&fsm.Secret{Description: text}) != (len(words(text)) > 0) {
+		if err == nil && all.match(&secretsfsm.Secret{Description: text}) != (len(words(text)) > 0) {
 			t.Errorf("%q has the words %q", text, words(text))
 		}
 	})

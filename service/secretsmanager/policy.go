@@ -14,6 +14,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 type policyFindings struct{ public, lockout bool }
 
 // setPolicy gives a secret a policy. An empty record stands for any secret.
-func (s *Service) setPolicy(v *fsm.View, c *principal.Caller, x *fsm.Secret, text string) (policyFindings, error) {
+func (s *Service) setPolicy(v *fsm.View, c *principal.Caller, x *secretsfsm.Secret, text string) (policyFindings, error) {
 	doc, trusted, err := access.ReadResourcePolicy(v, text)
 	if syntax := (*policy.MalformedError)(nil); errors.As(err, &syntax) {
 		err = bad("MalformedPolicyDocumentException", "The policy cannot be parsed: %s",
@@ -46,7 +47,7 @@ func (s *Service) setPolicy(v *fsm.View, c *principal.Caller, x *fsm.Secret, tex
 func (s *Service) PutResourcePolicy(
 	ctx context.Context, c *principal.Caller, in *sdk.PutResourcePolicyInput,
 ) (*sdk.PutResourcePolicyOutput, error) {
-	x, err := s.update(ctx, c, *in.SecretId, func(d *fsm.Draft, x *fsm.Secret) error {
+	x, err := s.update(ctx, c, *in.SecretId, func(d *fsm.Draft, x *secretsfsm.Secret) error {
 		found, err := s.setPolicy(d.View(), c, x, *in.ResourcePolicy)
 		switch {
 		case err != nil:
@@ -67,7 +68,7 @@ func (s *Service) ValidateResourcePolicy(
 ) (*sdk.ValidateResourcePolicyOutput, error) {
 	var found policyFindings
 	err := s.steps.Read(ctx, func(v *fsm.View) (err error) {
-		var x fsm.Secret
+		var x secretsfsm.Secret
 		if in.SecretId != nil {
 			if x, err = findActive(v, c, *in.SecretId); err != nil {
 				return err
@@ -103,7 +104,7 @@ func (s *Service) GetResourcePolicy(
 func (s *Service) DeleteResourcePolicy(
 	ctx context.Context, c *principal.Caller, in *sdk.DeleteResourcePolicyInput,
 ) (*sdk.DeleteResourcePolicyOutput, error) {
-	x, err := s.update(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *fsm.Secret) error {
+	x, err := s.update(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *secretsfsm.Secret) error {
 		x.Policy, x.Trusted = "", nil
 		return nil
 	})

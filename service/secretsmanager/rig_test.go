@@ -51,7 +51,7 @@ func newRig(t *testing.T) *rig {
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
 		Services: []awsd.Service{{
 			API: secretsmanagerapi.API(), Handlers: secretsmanagerapi.Bind(r.service),
-			Access: actions.New(ec2test.Region, r.Group.View).Access("secretsmanager"),
+			Access: actions.New(ec2test.Region, r.Group.View, permissions).Access("secretsmanager"),
 		}},
 	})))
 	t.Cleanup(server.Close)

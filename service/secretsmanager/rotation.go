@@ -15,6 +15,7 @@ import (
 	"hive/awsd/operation"
 	"hive/fsm"
 	"hive/internal/cron"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 // Only the secrets that another service owns are rotated. The owner asks for Credential regularly, applies what it
@@ -35,7 +36,7 @@ var (
 )
 
 // nextRotation returns the first time of a schedule after t, or the zero time if the schedule is invalid.
-func nextRotation(r *fsm.SecretRotation, t time.Time) time.Time {
+func nextRotation(r *secretsfsm.SecretRotation, t time.Time) time.Time {
 	if r.Schedule == "" {
 		return t.AddDate(0, 0, int(r.Days))
 	}
@@ -52,7 +53,7 @@ func nextRotation(r *fsm.SecretRotation, t time.Time) time.Time {
 	return time.Time{}
 }
 
-func (s *Service) setRules(r *fsm.SecretRotation, in *types.RotationRulesType) error {
+func (s *Service) setRules(r *secretsfsm.SecretRotation, in *types.RotationRulesType) error {
 	r.Days, r.Schedule, r.Duration = aws.ToInt64(in.AutomaticallyAfterDays), aws.ToString(in.ScheduleExpression), aws.ToString(in.Duration)
 	if (r.Days == 0) == (r.Schedule == "") {
 		return invalid("You must specify either AutomaticallyAfterDays or ScheduleExpression.")
@@ -79,7 +80,7 @@ func (s *Service) RotateSecret(
 		return nil, err
 	}
 	now := in.RotateImmediately == nil || *in.RotateImmediately
-	x, err := s.update(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *fsm.Secret) error {
+	x, err := s.update(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *secretsfsm.Secret) error {
 		r := x.Rotation
 		if r == nil {
 			return errNoRotation
@@ -95,7 +96,7 @@ func (s *Service) RotateSecret(
 		if r.Enabled, r.Next = true, nextRotation(r, s.cfg.Clock()).UnixMilli(); !now {
 			return nil
 		}
-		if x.Staged(fsm.StagePending) != nil {
+		if x.Staged(secretsfsm.StagePending) != nil {
 			return bad("InvalidRequestException", "A previous rotation isn't complete. That rotation will be reattempted.")
 		}
 		r.Requested = next.id
@@ -112,7 +113,7 @@ func (s *Service) RotateSecret(
 func (s *Service) CancelRotateSecret(
 	ctx context.Context, c *principal.Caller, in *sdk.CancelRotateSecretInput,
 ) (*sdk.CancelRotateSecretOutput, error) {
-	x, err := s.update(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *fsm.Secret) error {
+	x, err := s.update(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *secretsfsm.Secret) error {
 		if x.Rotation != nil {
 			x.Rotation.Enabled, x.Rotation.Next = false, 0
 		}
@@ -121,7 +122,7 @@ func (s *Service) CancelRotateSecret(
 	return &sdk.CancelRotateSecretOutput{ARN: &x.ARN, Name: &x.Name}, err
 }
 
-func describeRotation(x *fsm.Secret, e *types.SecretListEntry) {
+func describeRotation(x *secretsfsm.Secret, e *types.SecretListEntry) {
 	r := x.Rotation
 	if e.OwningService = operation.Optional(x.Owner); r == nil {
 		return
@@ -145,13 +146,13 @@ func (s *Service) Credential(
 ) (version, text string, err error) {
 	k := s.asOwner(account)
 	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
-		x, ok := fsm.Secrets.Get(d.View(), fsm.SecretKey(account, name))
+		x, ok := secretsfsm.Secrets.Get(d.View(), secretsfsm.SecretKey(account, name))
 		if !ok || x.Rotation == nil {
 			return errNotFound
 		}
-		r, pending := x.Rotation, x.Staged(fsm.StagePending)
+		r, pending := x.Rotation, x.Staged(secretsfsm.StagePending)
 		due := r.Requested != "" || r.Enabled && r.Next <= s.cfg.ExpiryClock().UnixMilli()
-		if have := cmp.Or(pending, x.Staged(fsm.StageCurrent)); pending != nil || have != nil && !due {
+		if have := cmp.Or(pending, x.Staged(secretsfsm.StageCurrent)); pending != nil || have != nil && !due {
 			content, err := k.open(d.View(), &x, have)
 			version, text = have.ID, string(content.data)
 			return err
@@ -161,13 +162,13 @@ func (s *Service) Credential(
 		}
 		next, err := s.newVersion(operation.Optional(r.Requested), &text, nil)
 		if err == nil {
-			err = k.addVersion(d, &x, next, []string{fsm.StagePending}) // the first one also becomes current
+			err = k.addVersion(d, &x, next, []string{secretsfsm.StagePending}) // the first one also becomes current
 		}
 		if err != nil {
 			return err
 		}
 		version, r.Requested, x.Changed = next.id, "", s.now()
-		fsm.Secrets.Save(d, x.Key(), x)
+		secretsfsm.Secrets.Save(d, x.Key(), x)
 		return nil
 	})
 	return version, text, err
@@ -176,18 +177,18 @@ func (s *Service) Credential(
 // Confirm makes a version current once the owner has applied it.
 func (s *Service) Confirm(ctx context.Context, account fsm.AccountID, name, version string) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
-		x, _ := fsm.Secrets.Get(d.View(), fsm.SecretKey(account, name))
-		pending := x.Staged(fsm.StagePending)
+		x, _ := secretsfsm.Secrets.Get(d.View(), secretsfsm.SecretKey(account, name))
+		pending := x.Staged(secretsfsm.StagePending)
 		if pending == nil || pending.ID != version {
 			return nil
 		}
-		if err := cmp.Or(moveStage(&x, fsm.StagePending, nil), moveStage(&x, fsm.StageCurrent, pending)); err != nil {
+		if err := cmp.Or(moveStage(&x, secretsfsm.StagePending, nil), moveStage(&x, secretsfsm.StageCurrent, pending)); err != nil {
 			return err
 		}
 		if x.Changed, x.Rotation.Last = s.now(), s.now(); x.Rotation.Enabled {
 			x.Rotation.Next = nextRotation(x.Rotation, s.cfg.Clock()).UnixMilli()
 		}
-		fsm.Secrets.Save(d, x.Key(), x)
+		secretsfsm.Secrets.Save(d, x.Key(), x)
 		return nil
 	})
 }

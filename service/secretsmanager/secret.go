@@ -15,6 +15,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 var secretName = regexp.MustCompile(`^[A-Za-z0-9/_+=.@-]+$`)
@@ -34,7 +35,7 @@ func (s *Service) CreateSecret(
 	out := &sdk.CreateSecretOutput{Name: in.Name, VersionId: first.idOut()}
 	return out, s.withKeys(ctx, c, func(k *crypter) error {
 		return s.steps.Change(ctx, func(d *fsm.Draft) error {
-			x, exists := fsm.Secrets.Read(d, fresh.Key())
+			x, exists := secretsfsm.Secrets.Read(d, fresh.Key())
 			if exists {
 				out.ARN = &x.ARN
 				return k.createdBefore(d.View(), &x, first)
@@ -48,14 +49,14 @@ func (s *Service) CreateSecret(
 					return err
 				}
 			}
-			fsm.Secrets.Save(d, x.Key(), x)
+			secretsfsm.Secrets.Save(d, x.Key(), x)
 			return nil
 		})
 	})
 }
 
 // createdBefore returns nil if a request to create an existing secret repeats the one that created it.
-func (k *crypter) createdBefore(v *fsm.View, x *fsm.Secret, first *newVersion) error {
+func (k *crypter) createdBefore(v *fsm.View, x *secretsfsm.Secret, first *newVersion) error {
 	switch {
 	case x.Deletion != 0:
 		return bad("InvalidRequestException",
@@ -66,7 +67,7 @@ func (k *crypter) createdBefore(v *fsm.View, x *fsm.Secret, first *newVersion) e
 	return k.sameVersion(v, x, first)
 }
 
-func (s *Service) newSecret(c *principal.Caller, in *sdk.CreateSecretInput) (x fsm.Secret, err error) {
+func (s *Service) newSecret(c *principal.Caller, in *sdk.CreateSecretInput) (x secretsfsm.Secret, err error) {
 	err = s.supports(in, "Name", "ClientRequestToken", "Description", "KmsKeyId", "SecretBinary", "SecretString", "Tags",
 		"ForceOverwriteReplicaSecret") // which has no effect without replicas
 	if err != nil {
@@ -80,12 +81,12 @@ func (s *Service) newSecret(c *principal.Caller, in *sdk.CreateSecretInput) (x f
 	if _, err := io.ReadFull(s.cfg.Rand, id); err != nil {
 		return x, fmt.Errorf("generate an ID: %w", err)
 	}
-	suffix, err := s.draw(lowercase+uppercase+digits, fsm.SecretSuffixLength-len("-"))
+	suffix, err := s.draw(lowercase+uppercase+digits, secretsfsm.SecretSuffixLength-len("-"))
 	if err != nil {
 		return x, err
 	}
-	x = fsm.Secret{
-		ID: fsm.SecretID("secret-" + hex.EncodeToString(id)[:17]), Account: fsm.AccountID(c.Account), Name: *in.Name,
+	x = secretsfsm.Secret{
+		ID: secretsfsm.SecretID("secret-" + hex.EncodeToString(id)[:17]), Account: fsm.AccountID(c.Account), Name: *in.Name,
 		ARN:         fmt.Sprintf("arn:aws:secretsmanager:%s:%s:secret:%s-%s", s.cfg.Region, c.Account, *in.Name, suffix),
 		Description: aws.ToString(in.Description), KeyName: aws.ToString(in.KmsKeyId), Created: s.now(),
 	}
@@ -106,9 +107,9 @@ func (s *Service) UpdateSecret(
 	if err != nil {
 		return nil, err
 	}
-	var out fsm.Secret
+	var out secretsfsm.Secret
 	err = s.withKeys(ctx, c, func(k *crypter) (err error) {
-		out, err = s.updateValue(ctx, c, *in.SecretId, func(d *fsm.Draft, x *fsm.Secret) error {
+		out, err = s.updateValue(ctx, c, *in.SecretId, func(d *fsm.Draft, x *secretsfsm.Secret) error {
 			if in.Description != nil {
 				x.Description = *in.Description
 			}
@@ -132,7 +133,7 @@ func (s *Service) UpdateSecret(
 
 // reencrypt moves the versions with AWS's labels to the secret's present key. As in AWS, a version stays under its former
 // key if the caller cannot decrypt it.
-func (k *crypter) reencrypt(d *fsm.Draft, x *fsm.Secret) error {
+func (k *crypter) reencrypt(d *fsm.Draft, x *secretsfsm.Secret) error {
 	key, err := k.key(d.View(), x.KeyName, encryptionFailure)
 	if err != nil {
 		return err
@@ -141,7 +142,7 @@ func (k *crypter) reencrypt(d *fsm.Draft, x *fsm.Secret) error {
 	if key != nil {
 		id = key.ID
 	}
-	for _, stage := range []string{fsm.StageCurrent, fsm.StagePending, fsm.StagePrevious} {
+	for _, stage := range []string{secretsfsm.StageCurrent, secretsfsm.StagePending, secretsfsm.StagePrevious} {
 		version := x.Staged(stage)
 		if version == nil || version.Key == id {
 			continue
@@ -176,7 +177,7 @@ func (s *Service) DescribeSecret(
 }
 
 // stagesOf returns the labels of the versions that have any, by version ID. It is nil if there is none.
-func stagesOf(x *fsm.Secret) (out map[string][]string) {
+func stagesOf(x *secretsfsm.Secret) (out map[string][]string) {
 	for _, version := range x.Versions {
 		if len(version.Stages) == 0 {
 			continue

@@ -14,6 +14,7 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 const (
@@ -29,13 +30,13 @@ var name = aws.String("s")
 // stored returns the number of values in the state, and their usage of the quota.
 func (r *rig) stored() (values int, kib int64) {
 	r.NoError(r.Group.View(func(v *fsm.View) error {
-		for _, x := range fsm.SecretValues.Scan(v, "") {
+		for _, x := range secretsfsm.SecretValues.Scan(v, "") {
 			values++
 			if bytes.Contains(x.Sealed, []byte("hunter")) {
 				r.T.Error("a value is stored in the clear")
 			}
 		}
-		kib = fsm.UsedOf(v, ec2test.AliceID, fsm.QuotaSecretKiB)
+		kib = fsm.UsedOf(v, ec2test.AliceID, secretsfsm.QuotaSecretKiB)
 		return nil
 	}))
 	return values, kib
@@ -44,55 +45,55 @@ func (r *rig) stored() (values int, kib int64) {
 func TestASecretIsFoundByNameAndByEitherARN(t *testing.T) {
 	r := newRig(t)
 	arn := *r.create("app/db", "plain").ARN
-	partial := arn[:len(arn)-fsm.SecretSuffixLength]
+	partial := arn[:len(arn)-secretsfsm.SecretSuffixLength]
 	lookalike := "app/db-abcdef"
 	r.create(lookalike, "lookalike")
 	for id, want := range map[string]string{
 		"app/db": "plain", arn: "plain", partial: "plain", lookalike: "lookalike", partial + "-abcdef": "lookalike",
 		partial + "-AAAAAA": notFound, strings.Replace(arn, ec2test.Region, "eu-north-9", 1): notFound, "arn:": notFound,
 	} {
-		r.wantValue(id, fsm.StageCurrent, want)
+		r.wantValue(id, secretsfsm.StageCurrent, want)
 	}
 	r.ok(r.DeleteSecret(t.Context(), &sdk.DeleteSecretInput{SecretId: &arn, ForceDeleteWithoutRecovery: aws.Bool(true)}))
 	r.create("app/db", "successor")
-	r.wantValue(arn, fsm.StageCurrent, notFound)
+	r.wantValue(arn, secretsfsm.StageCurrent, notFound)
 }
 
 func TestLabelsMoveBetweenVersions(t *testing.T) {
 	r, ctx := newRig(t), t.Context()
 	r.ok(r.CreateSecret(ctx, &sdk.CreateSecretInput{Name: name}))
-	r.wantValue("s", fsm.StageCurrent, notFound)
+	r.wantValue("s", secretsfsm.StageCurrent, notFound)
 	first, err := r.put("s", "one", "mine")
 	r.NoError(err)
-	r.wantValue("s", fsm.StageCurrent, "one") // a first version is always current
-	second, err := r.put("s", "two", fsm.StagePending, "mine")
+	r.wantValue("s", secretsfsm.StageCurrent, "one") // a first version is always current
+	second, err := r.put("s", "two", secretsfsm.StagePending, "mine")
 	r.NoError(err)
-	r.wantValue("s", fsm.StageCurrent, "one")
+	r.wantValue("s", secretsfsm.StageCurrent, "one")
 	r.wantValue("s", "mine", "two")
 	move := func(stage string, from, to *string) (any, error) {
 		return r.UpdateSecretVersionStage(ctx, &sdk.UpdateSecretVersionStageInput{
 			SecretId: name, VersionStage: &stage, RemoveFromVersionId: from, MoveToVersionId: to,
 		})
 	}
-	r.fails(invalidParameter)(move(fsm.StageCurrent, nil, second.VersionId))
-	r.fails(invalidParameter)(move(fsm.StageCurrent, second.VersionId, nil))
-	r.fails(invalidParameter)(move(fsm.StageCurrent, first.VersionId, nil))
+	r.fails(invalidParameter)(move(secretsfsm.StageCurrent, nil, second.VersionId))
+	r.fails(invalidParameter)(move(secretsfsm.StageCurrent, second.VersionId, nil))
+	r.fails(invalidParameter)(move(secretsfsm.StageCurrent, first.VersionId, nil))
 	r.fails(notFound)(move("other", nil, aws.String(strings.Repeat("0", 32))))
 	for range 2 {
-		r.ok(move(fsm.StageCurrent, first.VersionId, second.VersionId))
-		r.wantValue("s", fsm.StageCurrent, "two")
-		r.wantValue("s", fsm.StagePrevious, "one")
+		r.ok(move(secretsfsm.StageCurrent, first.VersionId, second.VersionId))
+		r.wantValue("s", secretsfsm.StageCurrent, "two")
+		r.wantValue("s", secretsfsm.StagePrevious, "one")
 	}
 	r.ok(move("mine", second.VersionId, nil))
 	r.wantValue("s", "mine", notFound)
 	r.ok(r.put("s", "three"))
-	r.wantValue("s", fsm.StagePrevious, "two")
+	r.wantValue("s", secretsfsm.StagePrevious, "two")
 	old, err := r.GetSecretValue(ctx, &sdk.GetSecretValueInput{SecretId: name, VersionId: first.VersionId})
 	if err != nil || *old.SecretString != "one" || len(old.VersionStages) != 0 {
 		t.Errorf("the deprecated version: %+v, %v", old, err)
 	}
 	r.fails(invalidRequest)(r.GetSecretValue(ctx, &sdk.GetSecretValueInput{
-		SecretId: name, VersionId: first.VersionId, VersionStage: aws.String(fsm.StageCurrent),
+		SecretId: name, VersionId: first.VersionId, VersionStage: aws.String(secretsfsm.StageCurrent),
 	}))
 	r.fails(limitExceeded)(r.put("s", "four", strings.Split("abcdefghijklmnopqr", "")...))
 	r.fails(invalidParameter)(r.put("s", "four", ""))
@@ -109,7 +110,7 @@ func TestARepeatedRequestAddsNoVersion(t *testing.T) {
 	}
 	put := &sdk.PutSecretValueInput{SecretId: name, SecretString: in.SecretString, ClientRequestToken: token}
 	r.ok(r.PutSecretValue(ctx, put))
-	r.wantValue("s", fsm.StageCurrent, "hunter2")
+	r.wantValue("s", secretsfsm.StageCurrent, "hunter2")
 	put.SecretString, put.SecretBinary = nil, []byte("hunter1")
 	r.fails("ResourceExistsException")(r.PutSecretValue(ctx, put))
 	r.fails("ResourceExistsException")(r.CreateSecret(ctx, &sdk.CreateSecretInput{Name: name}))
@@ -124,7 +125,7 @@ func TestConcurrentWritersLoseNoVersion(t *testing.T) {
 	var writers sync.WaitGroup
 	for i := range 6 {
 		writers.Go(func() {
-			if _, err := r.put("s", fmt.Sprint(i), fmt.Sprint("writer", i), fsm.StageCurrent); err != nil {
+			if _, err := r.put("s", fmt.Sprint(i), fmt.Sprint("writer", i), secretsfsm.StageCurrent); err != nil {
 				t.Error(err)
 			}
 		})
@@ -161,7 +162,7 @@ func TestADeletedSecretCanBeRestoredUntilItsWindowEnds(t *testing.T) {
 		r.fails(invalidParameter)(remove(days))
 	}
 	r.ok(remove(7))
-	r.wantValue("s", fsm.StageCurrent, invalidRequest)
+	r.wantValue("s", secretsfsm.StageCurrent, invalidRequest)
 	r.fails(invalidRequest)(r.put("s", "x"))
 	r.fails(invalidRequest)(r.CreateSecret(ctx, &sdk.CreateSecretInput{Name: name}))
 	r.wait(6 * day)
@@ -169,16 +170,16 @@ func TestADeletedSecretCanBeRestoredUntilItsWindowEnds(t *testing.T) {
 	r.ok(r.RestoreSecret(ctx, &sdk.RestoreSecretInput{SecretId: name}))
 	r.wait(30 * day)
 	r.NoError(r.service.deleteExpired(ctx))
-	r.wantValue("s", fsm.StageCurrent, "kept")
+	r.wantValue("s", secretsfsm.StageCurrent, "kept")
 
 	r.ok(remove(7))
 	r.wait(8 * day)
 	r.doubted.Store((8 * day).Milliseconds()) // the clock has jumped
 	r.NoError(r.service.deleteExpired(ctx))
-	r.wantValue("s", fsm.StageCurrent, invalidRequest)
+	r.wantValue("s", secretsfsm.StageCurrent, invalidRequest)
 	r.doubted.Store(0)
 	r.NoError(r.service.deleteExpired(ctx))
-	r.wantValue("s", fsm.StageCurrent, notFound)
+	r.wantValue("s", secretsfsm.StageCurrent, notFound)
 	if values, kib := r.stored(); values != 0 || kib != 0 {
 		t.Errorf("%d values of %d KiB are left", values, kib)
 	}
@@ -187,7 +188,7 @@ func TestADeletedSecretCanBeRestoredUntilItsWindowEnds(t *testing.T) {
 
 func TestQuotasLimitSecretsAndTheirValues(t *testing.T) {
 	r, ctx := newRig(t), t.Context()
-	for quota, limit := range map[string]int64{"secrets": 1, fsm.QuotaSecretKiB: 3} {
+	for quota, limit := range map[string]int64{"secrets": 1, secretsfsm.QuotaSecretKiB: 3} {
 		r.NoError(r.Group.Propose(ctx, &fsm.SetQuota{Account: ec2test.AliceID, Name: quota, Limit: limit}))
 	}
 	r.create("s", strings.Repeat("x", 1025))

@@ -11,7 +11,9 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/reconcile"
 	"hive/service"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 // Config has the dependencies of a Service.
@@ -22,7 +24,7 @@ type Config struct {
 	// MayUseKey reports whether the service may use a KMS key on behalf of a caller.
 	MayUseKey func(context.Context, *principal.Caller, principal.KeyUse) (bool, error)
 	// MayPutPolicy reports whether the caller could replace the policy of a secret once it is stored as given.
-	MayPutPolicy func(v *fsm.View, c *principal.Caller, x *fsm.Secret) (bool, error)
+	MayPutPolicy func(v *fsm.View, c *principal.Caller, x *secretsfsm.Secret) (bool, error)
 }
 
 // Service answers the operations of Secrets Manager.
@@ -34,6 +36,15 @@ type Service struct {
 // New returns a Service.
 func New(cfg Config) *Service {
 	return &Service{cfg, operation.NewSteps(cfg.Control, secretsmanagerapi.API().Service, refusals)}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: secretsmanagerapi.API(), Handlers: secretsmanagerapi.Bind(s), State: secretsfsm.Module, Permissions: permissions,
+		Tags: service.TagSources{"secretsmanager": s}, Controllers: []reconcile.Loop{s.Controller()},
+		Secrets: []string{"SecretString", "RotationToken"},
+	}
 }
 
 var refusals = operation.Refusals{
@@ -64,8 +75,8 @@ func (s *Service) supports(in any, members ...string) error {
 func (s *Service) now() int64 { return s.cfg.Clock().UnixMilli() }
 
 // find returns a secret of the caller's account, even if it is scheduled for deletion.
-func find(v *fsm.View, c *principal.Caller, id string) (fsm.Secret, error) {
-	x, ok := fsm.FindSecret(v, fsm.AccountID(c.Account), id)
+func find(v *fsm.View, c *principal.Caller, id string) (secretsfsm.Secret, error) {
+	x, ok := secretsfsm.FindSecret(v, fsm.AccountID(c.Account), id)
 	if !ok {
 		return x, errNotFound
 	}
@@ -73,7 +84,7 @@ func find(v *fsm.View, c *principal.Caller, id string) (fsm.Secret, error) {
 }
 
 // findActive is find for the operations that a scheduled deletion prevents.
-func findActive(v *fsm.View, c *principal.Caller, id string) (fsm.Secret, error) {
+func findActive(v *fsm.View, c *principal.Caller, id string) (secretsfsm.Secret, error) {
 	x, err := find(v, c, id)
 	if err == nil && x.Deletion != 0 {
 		err = errDeleted
@@ -81,7 +92,7 @@ func findActive(v *fsm.View, c *principal.Caller, id string) (fsm.Secret, error)
 	return x, err
 }
 
-func (s *Service) read(ctx context.Context, c *principal.Caller, id string) (x fsm.Secret, err error) {
+func (s *Service) read(ctx context.Context, c *principal.Caller, id string) (x secretsfsm.Secret, err error) {
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		x, err = find(v, c, id)
 		return err
@@ -91,8 +102,8 @@ func (s *Service) read(ctx context.Context, c *principal.Caller, id string) (x f
 
 // update changes a secret that is not scheduled for deletion, and returns it.
 func (s *Service) update(
-	ctx context.Context, c *principal.Caller, id string, change func(*fsm.Draft, *fsm.Secret) error,
-) (x fsm.Secret, err error) {
+	ctx context.Context, c *principal.Caller, id string, change func(*fsm.Draft, *secretsfsm.Secret) error,
+) (x secretsfsm.Secret, err error) {
 	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		if x, err = findActive(d.View(), c, id); err != nil {
 			return err
@@ -101,7 +112,7 @@ func (s *Service) update(
 			return err
 		}
 		x.Changed = s.now()
-		fsm.Secrets.Save(d, x.Key(), x)
+		secretsfsm.Secrets.Save(d, x.Key(), x)
 		return nil
 	})
 	return x, err
@@ -109,9 +120,9 @@ func (s *Service) update(
 
 // updateValue is update for what only its owner may do to a managed secret.
 func (s *Service) updateValue(
-	ctx context.Context, c *principal.Caller, id string, change func(*fsm.Draft, *fsm.Secret) error,
-) (fsm.Secret, error) {
-	return s.update(ctx, c, id, func(d *fsm.Draft, x *fsm.Secret) error {
+	ctx context.Context, c *principal.Caller, id string, change func(*fsm.Draft, *secretsfsm.Secret) error,
+) (secretsfsm.Secret, error) {
+	return s.update(ctx, c, id, func(d *fsm.Draft, x *secretsfsm.Secret) error {
 		if x.Owner != "" {
 			return errOwned
 		}

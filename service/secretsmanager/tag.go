@@ -12,6 +12,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 func adding(tags []types.Tag) operation.TagChange {
@@ -39,8 +40,8 @@ func (s *Service) UntagResource(
 	return &sdk.UntagResourceOutput{}, err
 }
 
-func (s *Service) retagging(change operation.TagChange) func(*fsm.Draft, *fsm.Secret) error {
-	return func(_ *fsm.Draft, x *fsm.Secret) (err error) {
+func (s *Service) retagging(change operation.TagChange) func(*fsm.Draft, *secretsfsm.Secret) error {
+	return func(_ *fsm.Draft, x *secretsfsm.Secret) (err error) {
 		if slices.ContainsFunc(change.Remove, func(key string) bool { return strings.HasPrefix(key, "aws:") }) {
 			return invalid("Tag keys starting with 'aws:' are reserved for internal use")
 		}
@@ -49,16 +50,16 @@ func (s *Service) retagging(change operation.TagChange) func(*fsm.Draft, *fsm.Se
 	}
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
-	for _, x := range fsm.Secrets.By(v, fsm.ByAccount, string(owner)) {
+	for _, x := range secretsfsm.Secrets.By(v, fsm.ByAccount, string(owner)) {
 		visit(x.ARN, x.Tags)
 	}
 }
 
-// Retag implements tagging.Source. It needs the complete ARN, because the Tagging API authorizes the ARN as given.
+// Retag implements service.TagSource. It needs the complete ARN, because the Tagging API authorizes the ARN as given.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
-	_, err := s.update(ctx, c, arn, func(d *fsm.Draft, x *fsm.Secret) error {
+	_, err := s.update(ctx, c, arn, func(d *fsm.Draft, x *secretsfsm.Secret) error {
 		if x.ARN != arn {
 			return errNotFound
 		}

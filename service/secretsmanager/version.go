@@ -18,6 +18,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/secretsmanager/secretsfsm"
 )
 
 // Limits of a secret. Source: "AWS Secrets Manager quotas" in the User Guide.
@@ -87,9 +88,9 @@ func (s *Service) PutSecretValue(
 	if next == nil {
 		return nil, bad("InvalidRequestException", "You must provide either SecretString or SecretBinary.")
 	}
-	var x fsm.Secret
+	var x secretsfsm.Secret
 	err = s.withKeys(ctx, c, func(k *crypter) (err error) {
-		x, err = s.updateValue(ctx, c, *in.SecretId, func(d *fsm.Draft, x *fsm.Secret) error {
+		x, err = s.updateValue(ctx, c, *in.SecretId, func(d *fsm.Draft, x *secretsfsm.Secret) error {
 			return k.addVersion(d, x, next, in.VersionStages)
 		})
 		return err
@@ -103,18 +104,18 @@ func (s *Service) PutSecretValue(
 }
 
 // addVersion adds a version with labels, by default AWSCURRENT. It does nothing if the request is a repetition.
-func (k *crypter) addVersion(d *fsm.Draft, x *fsm.Secret, n *newVersion, stages []string) error {
+func (k *crypter) addVersion(d *fsm.Draft, x *secretsfsm.Secret, n *newVersion, stages []string) error {
 	if x.Version(n.id) != nil {
 		return k.sameVersion(d.View(), x, n)
 	}
 	if err := k.makeRoom(x); err != nil {
 		return err
 	}
-	x.Versions = append(x.Versions, fsm.SecretVersion{ID: n.id, Created: k.now()})
+	x.Versions = append(x.Versions, secretsfsm.SecretVersion{ID: n.id, Created: k.now()})
 	version := x.Version(n.id)
 	// AWSCURRENT moves first, so that the AWSPREVIOUS that follows from it does not undo one in the request.
-	if len(stages) == 0 || slices.Contains(stages, fsm.StageCurrent) || x.Staged(fsm.StageCurrent) == nil {
-		stages = append([]string{fsm.StageCurrent}, stages...)
+	if len(stages) == 0 || slices.Contains(stages, secretsfsm.StageCurrent) || x.Staged(secretsfsm.StageCurrent) == nil {
+		stages = append([]string{secretsfsm.StageCurrent}, stages...)
 	}
 	for _, stage := range stages {
 		if err := moveStage(x, stage, version); err != nil {
@@ -125,7 +126,7 @@ func (k *crypter) addVersion(d *fsm.Draft, x *fsm.Secret, n *newVersion, stages 
 }
 
 // sameVersion refuses another value for an existing version.
-func (k *crypter) sameVersion(v *fsm.View, x *fsm.Secret, n *newVersion) error {
+func (k *crypter) sameVersion(v *fsm.View, x *secretsfsm.Secret, n *newVersion) error {
 	have, err := k.open(v, x, x.Version(n.id))
 	if err != nil || have.binary == n.binary && subtle.ConstantTimeCompare(have.data, n.data) == 1 {
 		return err
@@ -135,9 +136,9 @@ func (k *crypter) sameVersion(v *fsm.View, x *fsm.Secret, n *newVersion) error {
 }
 
 // makeRoom removes outdated versions for a new one.
-func (s *Service) makeRoom(x *fsm.Secret) error {
+func (s *Service) makeRoom(x *secretsfsm.Secret) error {
 	excess, before := len(x.Versions)+1-keptVersions, s.cfg.ExpiryClock().Add(-versionGrace).UnixMilli()
-	var kept []fsm.SecretVersion
+	var kept []secretsfsm.SecretVersion
 	for _, version := range x.Versions {
 		if excess > 0 && len(version.Stages) == 0 && version.Created <= before {
 			excess--
@@ -153,7 +154,7 @@ func (s *Service) makeRoom(x *fsm.Secret) error {
 }
 
 // moveStage gives a label to a version, or to none if to is nil. The version that loses AWSCURRENT gets AWSPREVIOUS.
-func moveStage(x *fsm.Secret, stage string, to *fsm.SecretVersion) error {
+func moveStage(x *secretsfsm.Secret, stage string, to *secretsfsm.SecretVersion) error {
 	if n := utf8.RuneCountInString(stage); n == 0 || n > maxStageLength {
 		return invalid("A staging label must have 1 to %d characters.", maxStageLength)
 	}
@@ -166,8 +167,8 @@ func moveStage(x *fsm.Secret, stage string, to *fsm.SecretVersion) error {
 	}
 	if from != nil {
 		from.Stages = slices.DeleteFunc(from.Stages, func(have string) bool { return have == stage })
-		if stage == fsm.StageCurrent {
-			return moveStage(x, fsm.StagePrevious, from)
+		if stage == secretsfsm.StageCurrent {
+			return moveStage(x, secretsfsm.StagePrevious, from)
 		}
 	}
 	count := 0
@@ -187,7 +188,7 @@ func (s *Service) UpdateSecretVersionStage(
 	if in.MoveToVersionId == nil && in.RemoveFromVersionId == nil {
 		return nil, invalid("You must provide MoveToVersionId, RemoveFromVersionId or both.")
 	}
-	x, err := s.updateValue(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *fsm.Secret) error {
+	x, err := s.updateValue(ctx, c, *in.SecretId, func(_ *fsm.Draft, x *secretsfsm.Secret) error {
 		stage, from, to := *in.VersionStage, x.Staged(*in.VersionStage), x.Version(aws.ToString(in.MoveToVersionId))
 		switch {
 		case in.MoveToVersionId != nil && to == nil:
@@ -199,7 +200,7 @@ func (s *Service) UpdateSecretVersionStage(
 				"version %s, so you must explicitly reference that version in RemoveFromVersionId.", stage, from.ID)
 		case in.RemoveFromVersionId != nil && (from == nil || from.ID != *in.RemoveFromVersionId):
 			return invalid("Staging label %s is not attached to version %s.", stage, *in.RemoveFromVersionId)
-		case stage == fsm.StageCurrent && to == nil:
+		case stage == secretsfsm.StageCurrent && to == nil:
 			return invalid("You can only move staging label AWSCURRENT to a different secret version. " +
 				"It can't be completely removed.")
 		}
@@ -217,15 +218,15 @@ func (s *Service) ListSecretVersionIds( //nolint:revive // AWS's name
 		return nil, err
 	}
 	x, err := s.read(ctx, c, *in.SecretId)
-	versions := slices.DeleteFunc(x.Versions, func(version fsm.SecretVersion) bool {
+	versions := slices.DeleteFunc(x.Versions, func(version secretsfsm.SecretVersion) bool {
 		return len(version.Stages) == 0 && !aws.ToBool(in.IncludeDeprecated)
 	})
-	key := func(version fsm.SecretVersion) string { return sortKey(version.Created, version.ID) }
+	key := func(version secretsfsm.SecretVersion) string { return sortKey(version.Created, version.ID) }
 	operation.SortByKey(versions, key)
 	versions, next := operation.Cut(page, versions, key)
 	return &sdk.ListSecretVersionIdsOutput{
 		ARN: &x.ARN, Name: &x.Name, NextToken: next,
-		Versions: operation.Each(versions, func(version fsm.SecretVersion) types.SecretVersionsListEntry {
+		Versions: operation.Each(versions, func(version secretsfsm.SecretVersion) types.SecretVersionsListEntry {
 			keyID := "DefaultEncryptionKey"
 			if version.Key != "" {
 				keyID = s.keyScope(x.Account).ARN("key/" + string(version.Key))

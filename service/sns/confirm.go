@@ -16,6 +16,8 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/sns/snsfsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 // These are in ms. Subscribe asks an endpoint again only after askEvery, so that it cannot flood a mailbox.
@@ -25,7 +27,7 @@ const (
 )
 
 // takeOver makes a new pending subscription the next version of an old one. The old token stays valid.
-func (s *Service) takeOver(x, old *fsm.Subscription) error {
+func (s *Service) takeOver(x, old *snsfsm.Subscription) error {
 	now, err := s.open(x)
 	if err != nil {
 		return err
@@ -38,16 +40,16 @@ func (s *Service) takeOver(x, old *fsm.Subscription) error {
 	return s.seal(x, now)
 }
 
-func (s *Service) askToConfirm(ctx context.Context, x *fsm.Subscription) error {
+func (s *Service) askToConfirm(ctx context.Context, x *snsfsm.Subscription) error {
 	id, err := s.newUUID()
 	if err != nil {
 		return err
 	}
-	topic := fsm.TopicARN(s.cfg.Region, x.Account, x.Topic)
+	topic := snsfsm.TopicARN(s.cfg.Region, x.Account, x.Topic)
 	ctx, cancel := context.WithTimeout(ctx, operation.Deadline)
 	defer cancel()
 	return translate(s.postpone(ctx, x, []*notification{{
-		ID: fsm.MessageID(id), Time: s.now(), Confirmation: true,
+		ID: sqsfsm.MessageID(id), Time: s.now(), Confirmation: true,
 		Message: "You have chosen to subscribe to the topic " + topic +
 			".\nTo confirm the subscription, visit the SubscribeURL included in this message.",
 	}}))
@@ -60,7 +62,7 @@ func (s *Service) subscribeURL(topic, token string) string {
 }
 
 // unsubscribeURL has the token after the ARN. In AWS the ARN alone is enough, although anybody who may list has it.
-func (s *Service) unsubscribeURL(x *fsm.Subscription, token string) string {
+func (s *Service) unsubscribeURL(x *snsfsm.Subscription, token string) string {
 	arn := x.ARN(s.cfg.Region)
 	if !x.Authenticated {
 		arn += "/" + token
@@ -68,7 +70,7 @@ func (s *Service) unsubscribeURL(x *fsm.Subscription, token string) string {
 	return s.link(url.Values{"Action": {"Unsubscribe"}, "SubscriptionArn": {arn}})
 }
 
-func (s *Service) hasToken(x *fsm.Subscription, token string) (bool, error) {
+func (s *Service) hasToken(x *snsfsm.Subscription, token string) (bool, error) {
 	plain, err := s.open(x)
 	return plain.Token != "" && subtle.ConstantTimeCompare([]byte(plain.Token), []byte(token)) == 1, err
 }
@@ -100,7 +102,8 @@ func (s *Service) ConfirmSubscription(
 			}
 			if out.SubscriptionArn = aws.String(x.ARN(s.cfg.Region)); x.Asked != 0 {
 				x.Asked, x.Authenticated = 0, !c.Anonymous && strings.EqualFold(aws.ToString(in.AuthenticateOnUnsubscribe), "true")
-				fsm.Subscriptions.Save(d, x.Key(), x)
+				snsfsm.Subscriptions.Save(d, x.Key(), x)
+				answered(d, &x)
 			}
 			return nil
 		}
@@ -108,7 +111,7 @@ func (s *Service) ConfirmSubscription(
 	})
 }
 
-func (s *Service) expired(x *fsm.Subscription) bool {
+func (s *Service) expired(x *snsfsm.Subscription) bool {
 	return x.Asked != 0 && x.Asked+confirmFor < s.cfg.ExpiryClock().UnixMilli()
 }
 
@@ -132,7 +135,7 @@ func (s *Service) Unsubscribe(ctx context.Context, c *principal.Caller, in *sdk.
 			return nil
 		}
 		if err == nil {
-			fsm.Subscriptions.Remove(d, x.Key())
+			snsfsm.Subscriptions.Remove(d, x.Key())
 		}
 		return err
 	})

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"hive/awsd/protocol"
-	"hive/fsm"
 	"hive/internal/fair"
 	"hive/internal/supervise"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 // errRejected is the cause of a failure that an endpoint has declared permanent.
@@ -20,7 +20,7 @@ var errRejected = errors.New("rejected")
 const attemptFor = 15 * time.Second
 
 // deliverDue attempts the next messages in a subscription's own queue, and reports whether there were any.
-func (s *Service) deliverDue(ctx context.Context, id fsm.QueueID) (more bool, err error) {
+func (s *Service) deliverDue(ctx context.Context, id sqsfsm.QueueID) (more bool, err error) {
 	to, standby, err := s.subscriberOf(ctx, id)
 	switch {
 	case err != nil:
@@ -63,14 +63,14 @@ func (s *Service) deliverSome(ctx context.Context, to *subscriber, most int) (in
 		_, retries := to.policy.Retry.delay(int(m.from.Message.Receives))
 		return !retries || errors.Is(err, errRejected) || protocol.IsFinal(err)
 	})
-	var later []fsm.VisibilityChange
+	var later []sqsfsm.VisibilityChange
 	for _, m := range again {
 		wait, _ := to.policy.Retry.delay(int(m.from.Message.Receives))
 		r := m.from.Receipt()
-		later = append(later, fsm.VisibilityChange{MessageHandle: r.MessageHandle, Receipt: r.Receipt, Until: s.now() + wait.Milliseconds()})
+		later = append(later, sqsfsm.VisibilityChange{MessageHandle: r.MessageHandle, Receipt: r.Receipt, Until: s.now() + wait.Milliseconds()})
 	}
 	done := slices.DeleteFunc(slices.Clone(all), func(m pending) bool {
-		return slices.ContainsFunc(again, func(other pending) bool { return other.from == m.from })
+		return slices.ContainsFunc(again, m.is)
 	})
 	return len(all), errors.Join(s.cfg.Messages.Drop(ctx, to.ID, handlesOf(done)), s.cfg.Messages.Hide(ctx, to.ID, later))
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"hive/fsm"
+	"hive/service/sns/snsfsm"
 )
 
 // retryPolicy is AWS's healthyRetryPolicy. Its delays are in seconds.
@@ -133,7 +133,7 @@ func readTopicDelivery(text string) (t topicDelivery, err error) {
 const defaultContentType = "text/plain; charset=UTF-8"
 
 // effectiveDelivery returns the policy of a subscription of any protocol. Only its Throttle can be nil.
-func effectiveDelivery(topic *fsm.Topic, x *fsm.Subscription) (deliveryPolicy, error) {
+func effectiveDelivery(topic *snsfsm.Topic, x *snsfsm.Subscription) (deliveryPolicy, error) {
 	switch {
 	case isMail(x.Protocol):
 		return deliveryPolicy{&mailRetries, &throttlePolicy{10}, &requestPolicy{}}, nil
@@ -156,10 +156,10 @@ func textOf[Policy any](p Policy, err error) (string, error) {
 	return string(text), err
 }
 
-func effectiveTopicDelivery(x *fsm.Topic) (string, error) {
+func effectiveTopicDelivery(x *snsfsm.Topic) (string, error) {
 	return textOf(readTopicDelivery(x.Attributes["DeliveryPolicy"]))
 }
 
-func effectiveDeliveryText(topic *fsm.Topic, x *fsm.Subscription) (string, error) {
+func effectiveDeliveryText(topic *snsfsm.Topic, x *snsfsm.Subscription) (string, error) {
 	return textOf(effectiveDelivery(topic, x))
 }

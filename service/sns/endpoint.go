@@ -11,7 +11,8 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"hive/fsm"
+	"hive/service/sns/snsfsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 func isHTTP(protocol string) bool { return protocol == "http" || protocol == "https" }
@@ -27,7 +28,7 @@ type secrets struct {
 const hiddenPassword = "****"
 
 // setEndpoint checks a new subscription's endpoint, and prepares its confirmation.
-func (s *Service) setEndpoint(x *fsm.Subscription, endpoint string) (err error) {
+func (s *Service) setEndpoint(x *snsfsm.Subscription, endpoint string) (err error) {
 	var password string
 	switch x.Endpoint = endpoint; {
 	case x.Protocol == "sqs":
@@ -56,8 +57,8 @@ func (s *Service) setEndpoint(x *fsm.Subscription, endpoint string) (err error) 
 }
 
 // checkQueue accepts a queue that does not exist yet, as AWS does.
-func (s *Service) checkQueue(x *fsm.Subscription) error {
-	name, own := strings.CutPrefix(x.Endpoint, fsm.QueueARN(s.cfg.Region, x.Account, ""))
+func (s *Service) checkQueue(x *snsfsm.Subscription) error {
+	name, own := strings.CutPrefix(x.Endpoint, sqsfsm.QueueARN(s.cfg.Region, x.Account, ""))
 	switch {
 	case !own && strings.HasPrefix(x.Endpoint, "arn:aws:sqs:"):
 		return invalid("SQS endpoint ARN", "The queue must be in the account and the region of the topic.")
@@ -97,7 +98,7 @@ func (s *Service) checkAddress(endpoint string) error {
 	return err
 }
 
-func (s *Service) seal(x *fsm.Subscription, plain secrets) error {
+func (s *Service) seal(x *snsfsm.Subscription, plain secrets) error {
 	data, err := cbor.Marshal(plain)
 	if err == nil {
 		x.Sealed, err = s.cfg.Sealer.Seal(data, x.SealContext())
@@ -106,7 +107,7 @@ func (s *Service) seal(x *fsm.Subscription, plain secrets) error {
 }
 
 // open returns a subscription's secrets. That of a queue has none.
-func (s *Service) open(x *fsm.Subscription) (plain secrets, err error) {
+func (s *Service) open(x *snsfsm.Subscription) (plain secrets, err error) {
 	if len(x.Sealed) == 0 {
 		return plain, nil
 	}

@@ -1,146 +1,131 @@
 package sns
 
 import (
-	"encoding/json"
-	"errors"
-	"maps"
+	"context"
+	"fmt"
+	"net/http"
 	"slices"
 
+	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/budget"
+	"hive/internal/fair"
+	"hive/internal/match"
+	"hive/service/sns/snsfsm"
 )
 
-// AWS's limits on a filter policy.
+// AWS's limits on filter policies.
 const (
 	maxFilterSize         = 256 << 10
 	maxFilterKeys         = 5
 	maxFilterCombinations = 150
-	maxFilterDepth        = 16
+	maxFilterWildcards    = 100
+	maxFiltersOfTopic     = 200
 )
 
-// filter is a JSON object of a filter policy. All of its parts must match.
+// filter is a compiled filter policy.
 type filter struct {
-	leaves map[string][]rule // any rule of a key must match
-	nested map[string]*filter
-	anyOf  []*filter // $or
+	rule    *match.Rule // nil passes everything
+	dialect match.Dialect
 }
 
-// filterOf returns a subscription's filter policy, or nil if it has none.
-func filterOf(x *fsm.Subscription) (*filter, error) {
-	text := x.Attributes["FilterPolicy"]
-	if text == "" {
-		return nil, nil
+// filterOf applies no limits, because a stored policy may be older than they are.
+func filterOf(x *snsfsm.Subscription) (f filter, err error) {
+	if f.dialect = match.SNSAttributes; x.Attributes["FilterPolicyScope"] == scopeBody {
+		f.dialect = match.SNSBody
 	}
-	f, err := parseFilter(text, x.Attributes["FilterPolicyScope"] == scopeBody)
+	if text := x.Attributes["FilterPolicy"]; text != "" {
+		f.rule, err = match.Compile(text, f.dialect)
+	}
+	return f, err
+}
+
+// checkFilter checks a subscription's new filter policy.
+func checkFilter(x *snsfsm.Subscription) error {
+	if len(x.Attributes["FilterPolicy"]) > maxFilterSize {
+		return invalid("FilterPolicy", "it must be a JSON object of at most 256 KiB.")
+	}
+	f, err := filterOf(x)
 	if err != nil {
-		return nil, invalid("FilterPolicy", err.Error()+".")
+		return invalid("FilterPolicy", err.Error()+".")
+	} else if f.rule == nil {
+		return nil
 	}
-	return f, nil
+	switch keys, combinations := f.rule.Complexity(); {
+	case keys > maxFilterKeys:
+		return invalid("FilterPolicy", "it can have at most 5 keys.")
+	case combinations > maxFilterCombinations:
+		return invalid("FilterPolicy", "it can have at most 150 combinations of values.")
+	case f.rule.Wildcards > maxFilterWildcards:
+		return invalid("FilterPolicy", "it can have at most 100 wildcards.")
+	}
+	return nil
 }
 
-func parseFilter(text string, nests bool) (*filter, error) {
-	var root map[string]any
-	if len(text) > maxFilterSize || json.Unmarshal([]byte(text), &root) != nil {
-		return nil, errors.New("it must be a JSON object of at most 256 KiB")
+// checkFilterCount refuses a subscription that would add a filter policy to a topic that has too many.
+func checkFilterCount(v *fsm.View, x *snsfsm.Subscription) error {
+	filters := func(x snsfsm.Subscription) bool { return x.Attributes["FilterPolicy"] != "" }
+	if old, _ := snsfsm.Subscriptions.Get(v, x.Key()); filters(old) || !filters(*x) {
+		return nil
 	}
-	f, err := compileFilter(root, nests, 1)
+	topic, count := snsfsm.Topic{Account: x.Account, Name: x.Topic}, 0
+	for _, other := range topic.Subscriptions(v) {
+		if filters(other) {
+			count++
+		}
+		if count == maxFiltersOfTopic {
+			return protocol.Errorf(http.StatusForbidden, "FilterPolicyLimitExceeded",
+				"A topic can have %d filter policies. Remove one, or use another topic.", maxFiltersOfTopic)
+		}
+	}
+	return nil
+}
+
+func (f filter) passes(meter *budget.Meter, m pending) bool {
+	switch {
+	case f.rule == nil:
+		return true
+	case f.dialect == match.SNSBody:
+		return meter.Spend(len(m.Message)) && m.body() != nil && f.rule.Match(meter, m.body())
+	}
+	return f.rule.Match(meter, m.attributes())
+}
+
+// filtered returns the messages that pass a subscriber's filter policy.
+func (s *Service) filtered(ctx context.Context, to *subscriber, all []pending) (wanted []pending, err error) {
+	if to.filterSize == 0 {
+		return all, nil
+	}
+	err = s.filtering.Run(fair.WithTenant(ctx, string(to.Account)), workFor, func(meter *budget.Meter) error {
+		f, err := s.loadFilter(meter, to)
+		if err == nil {
+			wanted = slices.DeleteFunc(slices.Clone(all), func(m pending) bool { return !f.passes(meter, m) })
+		}
+		return err
+	})
+	return wanted, err
+}
+
+// loadFilter returns a subscriber's filter policy or a newer one. It fails if the subscription has ended.
+func (s *Service) loadFilter(meter *budget.Meter, to *subscriber) (filter, error) {
+	key := fmt.Sprint(to.ID, "/", to.Rev)
+	if f, ok := s.filters.Get(string(to.Account), key); ok || !meter.Spend(16*to.filterSize) {
+		return f, meter.Err()
+	}
+	var x snsfsm.Subscription
+	err := s.cfg.Control.View(func(v *fsm.View) error {
+		var ok bool
+		if x, ok = snsfsm.Subscriptions.Get(v, to.Key()); !ok {
+			return errNoSubscription
+		}
+		return nil
+	})
 	if err != nil {
-		return nil, err
+		return filter{}, err
 	}
-	if keys, combinations := f.complexity(); keys > maxFilterKeys {
-		return nil, errors.New("it can have at most 5 keys")
-	} else if combinations > maxFilterCombinations {
-		return nil, errors.New("it can have at most 150 combinations of values")
+	f, err := filterOf(&x)
+	if f.rule != nil {
+		s.filters.Put(string(to.Account), key, f, f.rule.Bytes)
 	}
-	return f, nil
-}
-
-func compileFilter(object map[string]any, nests bool, depth int) (*filter, error) {
-	if len(object) == 0 || depth > maxFilterDepth {
-		return nil, errors.New("an object is empty or nested too deeply")
-	}
-	f := &filter{leaves: map[string][]rule{}, nested: map[string]*filter{}}
-	for _, key := range slices.Sorted(maps.Keys(object)) {
-		var err error
-		switch value := object[key].(type) {
-		case map[string]any:
-			if !nests {
-				return nil, errors.New("only the scope MessageBody supports nested objects")
-			}
-			f.nested[key], err = compileFilter(value, nests, depth+1)
-		case []any:
-			if key == "$or" {
-				f.anyOf, err = compileAlternatives(value, nests, depth)
-			} else {
-				f.leaves[key], err = compileRules(value)
-			}
-		default:
-			err = errors.New("the value of each key must be an object or an array")
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return f, nil
-}
-
-func compileAlternatives(values []any, nests bool, depth int) (all []*filter, err error) {
-	if len(values) < 2 {
-		return nil, errors.New("$or needs at least two objects")
-	}
-	for _, value := range values {
-		object, _ := value.(map[string]any)
-		f, err := compileFilter(object, nests, depth+1)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, f)
-	}
-	return all, nil
-}
-
-// complexity returns the keys of the longest alternative, and the combinations of values up to just above their limit.
-func (f *filter) complexity() (keys, combinations int) {
-	combinations = 1
-	add := func(k, c int) { keys, combinations = keys+k, min(combinations*c, maxFilterCombinations+1) }
-	for _, rules := range f.leaves {
-		add(1, len(rules))
-	}
-	for _, inner := range f.nested {
-		add(inner.complexity())
-	}
-	longest, sum := 0, 0
-	for _, alternative := range f.anyOf {
-		k, c := alternative.complexity()
-		longest, sum = max(longest, k), sum+c
-	}
-	add(longest, max(sum, 1))
-	return keys, combinations
-}
-
-// matches reports whether an object passes the filter. object may be nil.
-func (f *filter) matches(object map[string]any) bool {
-	for key, rules := range f.leaves {
-		value, present := object[key]
-		if !slices.ContainsFunc(rules, func(r rule) bool { return r.matches(value, present) }) {
-			return false
-		}
-	}
-	for key, inner := range f.nested {
-		passes := func(value any) bool {
-			object, _ := value.(map[string]any)
-			return inner.matches(object)
-		}
-		if !anyElement(object[key], passes) {
-			return false
-		}
-	}
-	return len(f.anyOf) == 0 || slices.ContainsFunc(f.anyOf, func(alternative *filter) bool { return alternative.matches(object) })
-}
-
-// anyElement applies a test to a value, or to each of its elements if it is an array.
-func anyElement(value any, test func(any) bool) bool {
-	if all, ok := value.([]any); ok {
-		return slices.ContainsFunc(all, func(element any) bool { return anyElement(element, test) })
-	}
-	return test(value)
+	return f, err
 }

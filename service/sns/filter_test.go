@@ -1,9 +1,10 @@
 package sns
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
+
+	"hive/service/sns/snsfsm"
 )
 
 // filterCases are a policy, then messages that it passes, and after "!" those that it does not.
@@ -20,21 +21,32 @@ var filterCases = [][]string{
 	{`{"a":{"b":[{"exists":false}]}}`, `{"c":1}`, `{"a":{"c":1}}`, "!", `{"a":{"b":1}}`},
 	{`{"Records":{"s3":{"key":["k"]}}}`, `{"Records":[{},{"s3":{"key":"k"}}]}`, "!", `{"Records":[]}`},
 	{`{"a":[1],"$or":[{"b":[2]},{"c":[3]}]}`, `{"a":1,"c":3}`, "!", `{"a":1}`, `{"b":2}`},
+	{`{"a.b.c":[1]}`, `{"a":{"b":{"c":1}}}`, `{"a.b":{"c":1}}`, `{"a":[{"b.c":1}]}`, `{"a":2,"a.b.c":1}`, "!", `{"a":{"c":1}}`},
+	{`{"a":{"b":[1],"c":[2]}}`, `{"a.b":1,"a.c":2}`, `{"a.b":1,"a":{"b":3,"c":2}}`, `{"a":0,"a.b":1,"a.c":2}`, "!", `{"a.b":1}`},
+	{`{"a.b":[{"exists":false}]}`, `{"a":1}`, "!", `{"a":{"b":1}}`, `{"a":1,"a.b":1}`},
+	// Version 0.3.0 stored these.
+	{`{"a":[{"wildcard":"\\` + strings.Repeat("*", 1000) + `z"}]}`, `{"a":"\\z"}`, "!", `{"a":"*z"}`},
+	{`{"a":[{"anything-but":[]}],"b":[{"anything-but":{"cidr":"10.0.0.0/8"}}]}`, `{"a":1,"b":"x"}`, "!", `{"a":1,"b":"10.0.0.1"}`},
 }
+
+func bodyFilter(policy string) (filter, error) {
+	return filterOf(&snsfsm.Subscription{Attributes: map[string]string{"FilterPolicy": policy, "FilterPolicyScope": scopeBody}})
+}
+
+func withBody(text string) pending { return newPending(nil, &notification{Message: text}) }
 
 func TestFilterPoliciesPassWhatTheGuideSays(t *testing.T) {
 	for _, c := range filterCases {
-		f, err := parseFilter(c[0], true)
+		f, err := bodyFilter(c[0])
 		if err != nil {
 			t.Fatal(c[0], err)
 		}
 		want := true
 		for _, text := range c[1:] {
-			var object map[string]any
 			if text == "!" {
 				want = false
-			} else if err := json.Unmarshal([]byte(text), &object); err != nil || f.matches(object) != want {
-				t.Errorf("%s on %s: want %t; %v", c[0], text, want, err)
+			} else if f.passes(nil, withBody(text)) != want {
+				t.Errorf("%s on %s: want %t", c[0], text, want)
 			}
 		}
 	}
@@ -46,9 +58,10 @@ func TestInvalidFilterPoliciesAreRefused(t *testing.T) {
 		`[]`, `{"a":[]}`, `{"a":"x"}`, `{"a":[["x"]]}`, `{"a":{"b":[1]}}`, `{"a":[{"regex":"x"}]}`, `{"a":[{"prefix":1}]}`,
 		`{"a":[{"numeric":["<"]}]}`, `{"a":[{"cidr":"x"}]}`, `{"$or":[{"a":[1]}]}`, `{"a":[{"anything-but":[{}]}]}`,
 		`{"a":[1],"b":[1],"c":[1],"d":[1],"e":[1],"f":[1]}`, `{"a":` + many + `,"b":` + many + `}`,
+		`{"a":[{"wildcard":"` + strings.Repeat("*", 101) + `"}]}`, `{"a":[{"anything-but":{"prefix":[` + strings.Repeat(`"a",`, 150) + `"a"]}}]}`,
 	} {
-		if _, err := parseFilter(text, false); err == nil {
-			t.Errorf("%s is accepted", text)
+		if checkFilter(&snsfsm.Subscription{Attributes: map[string]string{"FilterPolicy": text}}) == nil {
+			t.Errorf("%.80s is accepted", text)
 		}
 	}
 }
@@ -58,12 +71,12 @@ func FuzzFilter(f *testing.F) {
 		f.Add(c[0], c[1])
 	}
 	f.Fuzz(func(t *testing.T, policy, message string) {
-		var object map[string]any
-		one, err := parseFilter(policy, true)
-		if err != nil || json.Unmarshal([]byte(message), &object) != nil {
+		one, err := bodyFilter(policy)
+		if err != nil {
 			return
 		}
-		if twice, err := parseFilter(`{"$or":[`+policy+`,`+policy+`]}`, true); err == nil && twice.matches(object) != one.matches(object) {
+		m := withBody(message)
+		if twice, err := bodyFilter(`{"$or":[` + policy + `,` + policy + `]}`); err == nil && twice.passes(nil, m) != one.passes(nil, m) {
 			t.Error("an alternative of the policy and itself differs from the policy")
 		}
 	})

@@ -17,11 +17,13 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/sns/snsfsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 // notification is the content of a message in the queue of a topic or a subscription. Its numbers never change.
 type notification struct {
-	ID            fsm.MessageID        `cbor:"1,keyasint"`
+	ID            sqsfsm.MessageID     `cbor:"1,keyasint"`
 	Time          int64                `cbor:"2,keyasint"` // Unix ms
 	Message       string               `cbor:"3,keyasint"`
 	ByProtocol    map[string]string    `cbor:"4,keyasint,omitempty"` // replaces Message
@@ -61,7 +63,7 @@ func sizeOf(in *types.PublishBatchRequestEntry) int {
 	return n
 }
 
-func readEntry(x *fsm.Topic, in *types.PublishBatchRequestEntry) (n *notification, refusal *protocol.Error) {
+func readEntry(x *snsfsm.Topic, in *types.PublishBatchRequestEntry) (n *notification, refusal *protocol.Error) {
 	n = &notification{Message: *in.Message, Subject: aws.ToString(in.Subject), Attributes: map[string]attribute{}}
 	switch {
 	case n.Message == "":
@@ -124,7 +126,7 @@ func (a attribute) filterValue() (value any, ok bool) {
 	return string(a.Value), !a.binary()
 }
 
-func (n *notification) readOrder(x *fsm.Topic, in *types.PublishBatchRequestEntry) *protocol.Error {
+func (n *notification) readOrder(x *snsfsm.Topic, in *types.PublishBatchRequestEntry) *protocol.Error {
 	n.Group, n.Deduplication = aws.ToString(in.MessageGroupId), aws.ToString(in.MessageDeduplicationId)
 	switch {
 	case in.MessageGroupId != nil && !printable.MatchString(n.Group):

@@ -14,10 +14,11 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/fsm"
 	"hive/service"
+	"hive/service/sns/snsfsm"
 )
 
 // defaultPolicy admits the services that act for the account's resources. Users and roles need policies of their own.
-func (s *Service) defaultPolicy(x *fsm.Topic) string {
+func (s *Service) defaultPolicy(x *snsfsm.Topic) string {
 	return fmt.Sprintf(`{"Version":"2008-10-17","Id":"__default_policy_ID","Statement":[{"Sid":"__default_statement_ID",`+
 		`"Effect":"Allow","Principal":{"AWS":"*"},"Action":["SNS:GetTopicAttributes","SNS:SetTopicAttributes",`+
 		`"SNS:AddPermission","SNS:RemovePermission","SNS:DeleteTopic","SNS:Subscribe","SNS:ListSubscriptionsByTopic",`+
@@ -27,7 +28,7 @@ func (s *Service) defaultPolicy(x *fsm.Topic) string {
 // maxPolicy is AWS's limit in bytes.
 const maxPolicy = 30 << 10
 
-func setPolicy(v *fsm.View, x *fsm.Topic, text string) (err error) {
+func setPolicy(v *fsm.View, x *snsfsm.Topic, text string) (err error) {
 	if len(text) > maxPolicy {
 		return invalid("Policy", "It can have at most 30 KiB.")
 	}
@@ -47,7 +48,7 @@ func (s *Service) AddPermission(
 	if p.Label == "" {
 		return nil, invalid("Label", "")
 	}
-	return &sdk.AddPermissionOutput{}, s.update(ctx, c, *in.TopicArn, func(v *fsm.View, x *fsm.Topic) error {
+	return &sdk.AddPermissionOutput{}, s.update(ctx, c, *in.TopicArn, func(v *fsm.View, x *snsfsm.Topic) error {
 		text, err := p.AddTo(x.PolicyNow(v))
 		if errors.Is(err, service.ErrLabelExists) {
 			return invalid("Statement already exists", "")
@@ -62,7 +63,7 @@ func (s *Service) AddPermission(
 func (s *Service) RemovePermission(
 	ctx context.Context, c *principal.Caller, in *sdk.RemovePermissionInput,
 ) (*sdk.RemovePermissionOutput, error) {
-	return &sdk.RemovePermissionOutput{}, s.update(ctx, c, *in.TopicArn, func(v *fsm.View, x *fsm.Topic) error {
+	return &sdk.RemovePermissionOutput{}, s.update(ctx, c, *in.TopicArn, func(v *fsm.View, x *snsfsm.Topic) error {
 		text, err := service.RemovePermission(x.PolicyNow(v), *in.Label)
 		switch {
 		case errors.Is(err, service.ErrNoLabel):

@@ -16,7 +16,9 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/sns/snsfsm"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 // Publish stores a message, which is then delivered to the topic's subscribers.
@@ -44,7 +46,7 @@ func (s *Service) Publish(ctx context.Context, c *principal.Caller, in *sdk.Publ
 
 // topic is find without asking the leader. Like the caller's policies, the record is current when the request has been
 // authenticated.
-func (s *Service) topic(c *principal.Caller, arn string) (x fsm.Topic, err error) {
+func (s *Service) topic(c *principal.Caller, arn string) (x snsfsm.Topic, err error) {
 	err = s.cfg.Control.View(func(v *fsm.View) error {
 		x, err = s.find(v, c.Account, arn)
 		return err
@@ -109,7 +111,7 @@ func (s *Service) PublishBatch(
 }
 
 // publish adds messages to the topic's queue, and sets their IDs.
-func (s *Service) publish(ctx context.Context, c *principal.Caller, x *fsm.Topic, all []*notification) error {
+func (s *Service) publish(ctx context.Context, c *principal.Caller, x *snsfsm.Topic, all []*notification) error {
 	ctx, cancel := context.WithTimeout(ctx, operation.Deadline)
 	defer cancel()
 	master, err := s.permitKey(ctx, c, x)
@@ -121,7 +123,7 @@ func (s *Service) publish(ctx context.Context, c *principal.Caller, x *fsm.Topic
 		if err != nil {
 			return err
 		}
-		n.ID, n.Time, n.master = fsm.MessageID(id), s.now(), master
+		n.ID, n.Time, n.master = sqsfsm.MessageID(id), s.now(), master
 	}
 	batch, err := s.newBatch(messages.Owned{Queue: x.ID, Account: x.Account}, all, x.FIFO())
 	if err != nil {
@@ -138,7 +140,7 @@ func (s *Service) publish(ctx context.Context, c *principal.Caller, x *fsm.Topic
 	return translate(err)
 }
 
-func (s *Service) publishOnce(ctx context.Context, x *fsm.Topic, batch messages.Batch, all []*notification) error {
+func (s *Service) publishOnce(ctx context.Context, x *snsfsm.Topic, batch messages.Batch, all []*notification) error {
 	for i, n := range all {
 		if batch.Messages[i].Once = n.Deduplication; x.Attributes["FifoThroughputScope"] == "MessageGroup" {
 			batch.Messages[i].Once += " " + n.Group
@@ -155,13 +157,13 @@ const keyReuse = 5 * time.Minute
 
 // newBatch returns the records of messages for the queue of a topic or a subscription. They are always encrypted.
 func (s *Service) newBatch(q messages.Owned, all []*notification, ordered bool) (messages.Batch, error) {
-	batch := messages.Batch{Queue: q.Queue}
+	batch := messages.Batch{Owned: q}
 	for _, n := range all {
 		key, err := s.cfg.Messages.DataKey(q, n.master, keyReuse)
 		if err != nil {
 			return batch, err
 		}
-		m := fsm.NewMessage{Message: fsm.Message{ID: n.ID, Sent: n.Time}}
+		m := sqsfsm.NewMessage{Message: sqsfsm.Message{ID: n.ID, Sent: n.Time}}
 		if m.Content, err = key.Encode(n.ID, n); err != nil {
 			return batch, err
 		}
@@ -170,33 +172,28 @@ func (s *Service) newBatch(q messages.Owned, all []*notification, ordered bool) 
 		}
 		batch.Messages = append(batch.Messages, m)
 	}
-	err := s.cfg.Control.View(func(v *fsm.View) error {
-		batch.LimitMiB = fsm.QuotaOf(v, q.Account, fsm.QuotaQueueMiB)
-		return nil
-	})
-	return batch, err
+	return batch, nil
 }
 
 // permitKey returns the topic's customer managed key if the caller may use it, or nil if it has none.
-func (s *Service) permitKey(ctx context.Context, c *principal.Caller, x *fsm.Topic) (key *fsm.CustomerKey, err error) {
-	name, found := x.Attributes["KmsMasterKeyId"], false
+func (s *Service) permitKey(ctx context.Context, c *principal.Caller, x *snsfsm.Topic) (key *fsm.CustomerKey, err error) {
+	name, fault := x.Attributes["KmsMasterKeyId"], fsm.KeyUsable
 	if name == "" {
 		return nil, nil
 	}
 	scope := fsm.KeyScope{Region: s.cfg.Region, Account: x.Account, Managed: "alias/aws/sns"}
-	err = s.cfg.Control.View(func(v *fsm.View) error { key, found = scope.Resolve(v, name); return nil })
+	err = s.cfg.Control.View(func(v *fsm.View) error { key, fault = scope.Usable(v, name); return nil })
 	use := principal.KeyUse{Context: map[string]string{"aws:sns:topicArn": s.arn(x)}}
 	switch {
 	case err != nil:
 		return nil, err
-	case !found:
-		return nil, bad("KMSNotFound", "The account has no KMS key %s.", name)
-	case key == nil:
-	case !key.Symmetric() || key.PendingImport() || key.Deletion != 0:
-		return nil, bad("KMSInvalidState", "The KMS key %s is not symmetric, or is pending deletion or import.", name)
-	case key.Disabled:
-		return nil, bad("KMSDisabled", "The KMS key %s is disabled.", name)
-	default:
+	case fault == fsm.KeyMissing:
+		return nil, bad("KMSNotFound", "The KMS key %s %s.", name, fault)
+	case fault == fsm.KeyDisabled:
+		return nil, bad("KMSDisabled", "The KMS key %s %s.", name, fault)
+	case fault != fsm.KeyUsable:
+		return nil, bad("KMSInvalidState", "The KMS key %s %s.", name, fault)
+	case key != nil:
 		use.Key = scope.ARN("key/" + string(key.ID))
 	}
 	for _, use.Operation = range []string{"GenerateDataKey", "Decrypt"} {

@@ -35,8 +35,11 @@ import (
 	"hive/service"
 	"hive/service/iam/actions"
 	"hive/service/kms/keystore"
+	"hive/service/servicetest"
+	"hive/service/sns/snsfsm"
 	"hive/service/sqs"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 // rig permits everything, and delivers only when a test says so. Package node tests permissions and the dispatcher.
@@ -47,8 +50,8 @@ type rig struct {
 	queues  *sqssdk.Client
 	mail    MailServer
 
-	passed     atomic.Int64 // ms
-	queuesDown atomic.Bool
+	passed           atomic.Int64 // ms
+	queuesDown, full atomic.Bool
 }
 
 func newRig(t *testing.T) *rig {
@@ -63,7 +66,7 @@ func newRig(t *testing.T) *rig {
 	env.Keys = keystore.New(keystore.Config{Group: r.Group, Sealer: box, Clock: env.Clock, Rand: rand.Reader})
 	store := messages.New(messages.Config{
 		Control: r.Group, Keys: env.Keys, Router: indextest.New(t, r.Group).Router, Clock: env.Clock, Rand: rand.Reader,
-		Log: env.Log, LowOnSpace: func([]fsm.NodeID) bool { return false },
+		Log: env.Log, Room: func([]fsm.NodeID) (int64, bool) { return 0, r.full.Load() }, Charge: servicetest.NoQuota,
 	})
 	queues := sqsapi.Bind(sqs.New(sqs.Config{Env: env, Messages: store}))
 	var server *httptest.Server
@@ -71,7 +74,7 @@ func newRig(t *testing.T) *rig {
 		Env: env, Messages: store, SQS: service.Client{Handlers: queues, Authorize: r.reachQueues}, Dial: dialLoopback,
 		Endpoint: func() string { return server.URL }, Mail: func() (MailServer, error) { return r.mail, nil },
 	})
-	needs := actions.New(ec2test.Region, r.Group.View)
+	needs := actions.New(ec2test.Region, r.Group.View, permissions, sqs.New(sqs.Config{}).Definition().Permissions)
 	server = httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
 		Services: []awsd.Service{
@@ -107,11 +110,11 @@ func dialLoopback(ctx context.Context, _ fsm.AccountID, host string, port uint16
 func (r *rig) deliverAfter(d time.Duration) {
 	r.T.Helper()
 	r.passed.Add(d.Milliseconds())
-	r.drain(fsm.TopicPrefix, r.service.fanOut)
-	r.drain(fsm.SubscriptionPrefix, r.service.deliverDue)
+	r.drain(snsfsm.TopicPrefix, r.service.fanOut)
+	r.drain(snsfsm.SubscriptionPrefix, r.service.deliverDue)
 }
 
-func (r *rig) drain(prefix string, handle func(context.Context, fsm.QueueID) (bool, error)) {
+func (r *rig) drain(prefix string, handle func(context.Context, sqsfsm.QueueID) (bool, error)) {
 	r.T.Helper()
 	all, err := r.service.cfg.Messages.Survey(r.T.Context(), prefix)
 	r.NoError(err)
@@ -165,7 +168,7 @@ func (r *rig) queue(name string) (arn string) {
 	r.T.Helper()
 	in := &sqssdk.CreateQueueInput{QueueName: &name, Attributes: pairs("FifoQueue", fmt.Sprint(strings.HasSuffix(name, ".fifo")))}
 	r.ok(r.queues.CreateQueue(r.T.Context(), in))
-	return fsm.QueueARN(ec2test.Region, ec2test.AliceID, name)
+	return sqsfsm.QueueARN(ec2test.Region, ec2test.AliceID, name)
 }
 
 func (r *rig) subscribe(topic *string, protocol, endpoint string, attributes ...string) (*sdk.SubscribeOutput, error) {

@@ -4,46 +4,53 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
 	"hive/fsm"
+	"hive/internal/match"
 	"hive/service/kms/keystore"
+	"hive/service/sns/snsfsm"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 // subscriber is a subscription as its deliveries need it.
 type subscriber struct {
-	fsm.Subscription
+	snsfsm.Subscription
 	secrets
-	topic  *fsm.Topic
-	filter *filter // nil passes everything
-	policy deliveryPolicy
+	topic      *snsfsm.Topic
+	filterSize int // of its filter policy
+	policy     deliveryPolicy
 }
 
-// route is a topic with its confirmed subscribers.
+// route is a topic with its confirmed subscribers, in the order of their IDs.
 type route struct {
-	topic       fsm.Topic
+	topic       snsfsm.Topic
 	subscribers []*subscriber
 }
 
-func (s *Service) newSubscriber(topic *fsm.Topic, x fsm.Subscription) (*subscriber, error) {
+func (s *Service) newSubscriber(topic *snsfsm.Topic, x snsfsm.Subscription) (*subscriber, error) {
 	to := &subscriber{Subscription: x, topic: topic}
-	var errs [3]error
+	var errs [2]error
 	to.secrets, errs[0] = s.open(&x)
-	to.filter, errs[1] = filterOf(&x)
-	to.policy, errs[2] = effectiveDelivery(topic, &x)
+	to.policy, errs[1] = effectiveDelivery(topic, &x)
+	// Routes are cached, so they leave out what can be long.
+	to.filterSize, to.Attributes = len(x.Attributes["FilterPolicy"]), maps.Clone(x.Attributes)
+	delete(to.Attributes, "FilterPolicy")
+	delete(to.Attributes, "DeliveryPolicy")
 	return to, errors.Join(errs[:]...)
 }
 
 func newCache(*fsm.View) (*sync.Map, error) { return new(sync.Map), nil }
 
 // routeOf returns the route of a topic with every subscription that has been acknowledged, or nil if it is deleted.
-func (s *Service) routeOf(ctx context.Context, id fsm.QueueID) (r *route, err error) {
+func (s *Service) routeOf(ctx context.Context, id sqsfsm.QueueID) (r *route, err error) {
 	if err := s.steps.Group.ReadIndex(ctx); err != nil {
 		return nil, err
 	}
-	cache, err := s.routes.Get(s.cfg.Control, newCache, fsm.Topics, fsm.Subscriptions)
+	cache, err := s.routes.Get(s.cfg.Control, newCache, snsfsm.Topics, snsfsm.Subscriptions)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +58,7 @@ func (s *Service) routeOf(ctx context.Context, id fsm.QueueID) (r *route, err er
 		return cached.(*route), nil //nolint:forcetypeassert // nothing else is stored
 	}
 	err = s.cfg.Control.View(func(v *fsm.View) error {
-		for _, topic := range fsm.Topics.By(v, fsm.ByID, string(id)) {
+		for _, topic := range snsfsm.Topics.By(v, fsm.ByID, string(id)) {
 			r = &route{topic: topic}
 			for _, x := range topic.Subscriptions(v) {
 				to, err := s.newSubscriber(&r.topic, x)
@@ -70,11 +77,11 @@ func (s *Service) routeOf(ctx context.Context, id fsm.QueueID) (r *route, err er
 }
 
 // subscriberOf returns a subscription, even a pending one, or nil if it has ended.
-func (s *Service) subscriberOf(ctx context.Context, id fsm.QueueID) (to *subscriber, standby bool, err error) {
+func (s *Service) subscriberOf(ctx context.Context, id sqsfsm.QueueID) (to *subscriber, standby bool, err error) {
 	err = s.steps.Read(ctx, func(v *fsm.View) (err error) {
 		standby = fsm.InStandby(v)
-		for _, x := range fsm.Subscriptions.By(v, fsm.ByID, string(id)) {
-			topic, _ := fsm.Topics.Get(v, fsm.TopicKey(x.Account, x.Topic))
+		for _, x := range snsfsm.Subscriptions.By(v, fsm.ByID, string(id)) {
+			topic, _ := snsfsm.Topics.Get(v, snsfsm.TopicKey(x.Account, x.Topic))
 			to, err = s.newSubscriber(&topic, x)
 		}
 		return err
@@ -89,6 +96,8 @@ type pending struct {
 	// attributes and body are what filter policies see. The body is nil unless it is a JSON object.
 	attributes, body func() map[string]any
 }
+
+func (m pending) is(other pending) bool { return m.from == other.from }
 
 func newPending(from *messages.Received, n *notification) pending {
 	return pending{
@@ -106,19 +115,10 @@ func newPending(from *messages.Received, n *notification) pending {
 			if json.Unmarshal([]byte(n.Message), &object) != nil {
 				return nil
 			}
+			match.Nest(object)
 			return object
 		}),
 	}
-}
-
-func (to *subscriber) wants(m pending) bool {
-	switch {
-	case to.filter == nil:
-		return true
-	case to.Attributes["FilterPolicyScope"] == scopeBody:
-		return m.body() != nil && to.filter.matches(m.body())
-	}
-	return to.filter.matches(m.attributes())
 }
 
 const (
@@ -161,7 +161,7 @@ func keyOf(v *fsm.View, m *messages.Received) *fsm.CustomerKey {
 }
 
 func (s *Service) dropWithoutKey(ctx context.Context, q messages.Owned, taken []messages.Received) error {
-	var lost []fsm.MessageHandle
+	var lost []sqsfsm.MessageHandle
 	err := s.cfg.Control.View(func(v *fsm.View) error {
 		for i := range taken {
 			if _, had := fsm.KeyOf(taken[i].Content.Key); had && keyOf(v, &taken[i]) == nil {
@@ -173,7 +173,7 @@ func (s *Service) dropWithoutKey(ctx context.Context, q messages.Owned, taken []
 	return errors.Join(err, s.cfg.Messages.Drop(ctx, q.Queue, lost))
 }
 
-func handlesOf(all []pending) (handles []fsm.MessageHandle) {
+func handlesOf(all []pending) (handles []sqsfsm.MessageHandle) {
 	for _, m := range all {
 		handles = append(handles, m.from.Message.Handle())
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -18,10 +19,12 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/budget"
 	"hive/internal/fair"
 	"hive/internal/reconcile"
 	"hive/service"
 	"hive/service/cloudwatch/points"
+	"hive/service/sns/snsfsm"
 	"hive/service/sqs/messages"
 )
 
@@ -51,6 +54,9 @@ type Service struct {
 	counts  *points.Counters
 	// Fan-outs have their own seats, so that slow endpoints do not delay queues.
 	fanOuts, deliveries *fair.Semaphore
+	turn                time.Duration        // turnFor
+	filters             budget.Cache[filter] // by subscription and revision
+	filtering           budget.Pool
 }
 
 // batchesAtOnce bounds the memory of each of a node's two kinds of work.
@@ -60,7 +66,17 @@ const batchesAtOnce = 64
 func New(cfg Config) *Service {
 	return &Service{
 		cfg: cfg, steps: operation.NewSteps(cfg.Control, snsapi.API().Service, refusals), counts: points.NewCounters("AWS/SNS", "TopicName"),
-		fanOuts: fair.NewSemaphore(batchesAtOnce), deliveries: fair.NewSemaphore(batchesAtOnce),
+		fanOuts: fair.NewSemaphore(batchesAtOnce), deliveries: fair.NewSemaphore(batchesAtOnce), turn: turnFor,
+	}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: snsapi.API(), Handlers: snsapi.Bind(s), State: snsfsm.Module, Permissions: permissions,
+		Tags: service.TagSources{"sns": s}, Controllers: s.Controllers(),
+		Pages:  s,
+		Growth: service.NoGrowth("Publish"), // the store limits backlogs
 	}
 }
 
@@ -71,16 +87,18 @@ func (s *Service) Controllers() []reconcile.Loop {
 		return reconcile.Loop{Name: c.Name, Log: s.cfg.Log, Reconcile: run, Interval: service.ResyncInterval}
 	}
 	return []reconcile.Loop{
-		dispatch(messages.Consumer{Name: "sns-topics", Prefix: fsm.TopicPrefix + "-", Workers: 4, Handle: s.fanOut}),
-		dispatch(messages.Consumer{Name: "sns-subscriptions", Prefix: fsm.SubscriptionPrefix + "-", Workers: 1, Handle: s.deliverDue}),
+		dispatch(messages.Consumer{Name: "sns-topics", Prefix: snsfsm.TopicPrefix + "-", Workers: 4, Handle: s.fanOut}),
+		dispatch(messages.Consumer{Name: "sns-subscriptions", Prefix: snsfsm.SubscriptionPrefix + "-", Workers: 1, Handle: s.deliverDue}),
 		s.sweeper(), s.counts.Loop("sns-metrics", s.cfg.Log, s.cfg.Clock, s.cfg.PutMetrics),
 	}
 }
 
 var refusals = operation.Refusals{
-	operation.On(fsm.ErrLimit, fsm.Topics.Is.Quota, protocol.Errorf(http.StatusForbidden, "TopicLimitExceeded",
+	operation.On(fsm.ErrLimit, fsm.QuotaS3Bytes, protocol.Errorf(http.StatusTooManyRequests, "Throttled",
+		"The account has reached its storage quota NAME of LIMIT. Delete data, or ask your operator for an increase.")),
+	operation.On(fsm.ErrLimit, snsfsm.Topics.Is.Quota, protocol.Errorf(http.StatusForbidden, "TopicLimitExceeded",
 		"The account has reached its quota of LIMIT topics. Delete some, or ask your operator for an increase.")),
-	operation.On(fsm.ErrLimit, fsm.Subscriptions.Is.Quota, protocol.Errorf(http.StatusForbidden, "SubscriptionLimitExceeded",
+	operation.On(fsm.ErrLimit, snsfsm.Subscriptions.Is.Quota, protocol.Errorf(http.StatusForbidden, "SubscriptionLimitExceeded",
 		"The account has reached its quota of LIMIT subscriptions. Delete some, or ask your operator for an increase.")),
 	operation.On(fsm.ErrLimit, "", errThrottled),
 	operation.On(fsm.ErrConflict, "", errThrottled),
@@ -118,13 +136,15 @@ func invalid(parameter, reason string) *protocol.Error {
 	return bad("InvalidParameter", "Invalid parameter: %s Reason: %s", parameter, reason)
 }
 
-func (s *Service) count(x *fsm.Topic, metric string, n int) {
+func (s *Service) count(x *snsfsm.Topic, metric string, n int) {
 	s.counts.Add(points.Counter{Account: string(x.Account), Resource: x.Name, Name: metric, Unit: "Count"}, n)
 }
 
 func (s *Service) now() int64 { return s.cfg.Clock().UnixMilli() }
 
-func (s *Service) arn(x *fsm.Topic) string { return fsm.TopicARN(s.cfg.Region, x.Account, x.Name) }
+func (s *Service) arn(x *snsfsm.Topic) string {
+	return snsfsm.TopicARN(s.cfg.Region, x.Account, x.Name)
+}
 
 func (s *Service) newUUID() (uuid.UUID, error) {
 	id, err := uuid.NewRandomFromReader(s.cfg.Rand)
@@ -135,8 +155,8 @@ func (s *Service) newUUID() (uuid.UUID, error) {
 }
 
 // find returns an account's topic.
-func (s *Service) find(v *fsm.View, account, arn string) (fsm.Topic, error) {
-	x, ok := fsm.TopicByARN(v, s.cfg.Region, fsm.AccountID(account), arn)
+func (s *Service) find(v *fsm.View, account, arn string) (snsfsm.Topic, error) {
+	x, ok := snsfsm.TopicByARN(v, s.cfg.Region, fsm.AccountID(account), arn)
 	switch {
 	case ok:
 		return x, nil
@@ -147,7 +167,7 @@ func (s *Service) find(v *fsm.View, account, arn string) (fsm.Topic, error) {
 }
 
 // update changes the caller's topic.
-func (s *Service) update(ctx context.Context, c *principal.Caller, arn string, change func(*fsm.View, *fsm.Topic) error) error {
+func (s *Service) update(ctx context.Context, c *principal.Caller, arn string, change func(*fsm.View, *snsfsm.Topic) error) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.find(d.View(), c.Account, arn)
 		if err != nil {
@@ -156,7 +176,7 @@ func (s *Service) update(ctx context.Context, c *principal.Caller, arn string, c
 		if err := change(d.View(), &x); err != nil {
 			return err
 		}
-		fsm.Topics.Save(d, x.Key(), x)
+		snsfsm.Topics.Save(d, x.Key(), x)
 		return nil
 	})
 }

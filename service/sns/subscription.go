@@ -16,18 +16,20 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/sns/snsfsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 // Subscribe subscribes an endpoint to a topic. A queue is confirmed at once, and any other endpoint is asked to confirm.
 func (s *Service) Subscribe(ctx context.Context, c *principal.Caller, in *sdk.SubscribeInput) (*sdk.SubscribeOutput, error) {
-	var x fsm.Subscription
+	var x snsfsm.Subscription
 	asks := false
 	err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 		topic, err := s.find(d.View(), c.Account, *in.TopicArn)
 		if err != nil {
 			return err
 		}
-		fsm.Topics.Read(d, topic.Key()) // so that it is not deleted meanwhile
+		snsfsm.Topics.Read(d, topic.Key()) // so that it is not deleted meanwhile
 		if x, err = s.newSubscription(d.View(), c, &topic, in); err != nil {
 			return err
 		}
@@ -44,8 +46,11 @@ func (s *Service) Subscribe(ctx context.Context, c *principal.Caller, in *sdk.Su
 				return err
 			}
 		}
-		fsm.Subscriptions.Save(d, x.Key(), x)
-		return nil
+		if err := checkFilterCount(d.View(), &x); err != nil {
+			return err
+		}
+		snsfsm.Subscriptions.Save(d, x.Key(), x)
+		return invite(d, &x)
 	})
 	if err == nil && asks {
 		err = s.askToConfirm(ctx, &x)
@@ -56,22 +61,22 @@ func (s *Service) Subscribe(ctx context.Context, c *principal.Caller, in *sdk.Su
 	return &sdk.SubscribeOutput{SubscriptionArn: aws.String(x.ARN(s.cfg.Region))}, err
 }
 
-func sameEndpoint(d *fsm.Draft, x *fsm.Subscription) (fsm.Subscription, bool) {
-	for _, other := range fsm.Subscriptions.ReadBy(d, fsm.ByEndpoint, x.EndpointKey()) {
+func sameEndpoint(d *fsm.Draft, x *snsfsm.Subscription) (snsfsm.Subscription, bool) {
+	for _, other := range snsfsm.Subscriptions.ReadBy(d, fsm.ByEndpoint, x.EndpointKey()) {
 		return other, true
 	}
-	return fsm.Subscription{}, false
+	return snsfsm.Subscription{}, false
 }
 
 func (s *Service) newSubscription(
-	v *fsm.View, c *principal.Caller, topic *fsm.Topic, in *sdk.SubscribeInput,
-) (x fsm.Subscription, err error) {
+	v *fsm.View, c *principal.Caller, topic *snsfsm.Topic, in *sdk.SubscribeInput,
+) (x snsfsm.Subscription, err error) {
 	id, err := s.newUUID()
 	if err != nil {
 		return x, err
 	}
-	x = fsm.Subscription{
-		ID: fsm.QueueID(fsm.SubscriptionPrefix + "-" + id.String()), Account: topic.Account, Topic: topic.Name,
+	x = snsfsm.Subscription{
+		ID: sqsfsm.QueueID(snsfsm.SubscriptionPrefix + "-" + id.String()), Account: topic.Account, Topic: topic.Name,
 		Protocol: *in.Protocol, Principal: c.ARN,
 	}
 	if err := s.setEndpoint(&x, aws.ToString(in.Endpoint)); err != nil {
@@ -82,8 +87,7 @@ func (s *Service) newSubscription(
 			return x, err
 		}
 	}
-	_, err = filterOf(&x)
-	return x, err
+	return x, checkFilter(&x)
 }
 
 // Values of the attribute FilterPolicyScope.
@@ -92,7 +96,7 @@ const (
 	scopeBody       = "MessageBody"
 )
 
-func (s *Service) setSubscriptionAttribute(v *fsm.View, x *fsm.Subscription, name, value string) (err error) {
+func (s *Service) setSubscriptionAttribute(v *fsm.View, x *snsfsm.Subscription, name, value string) (err error) {
 	valid := true
 	switch name {
 	case "RawMessageDelivery":
@@ -138,19 +142,19 @@ func deadLetterQueue(redrivePolicy string) string {
 	return p.Target
 }
 
-func (s *Service) checkRedrive(v *fsm.View, x *fsm.Subscription, text string) error {
+func (s *Service) checkRedrive(v *fsm.View, x *snsfsm.Subscription, text string) error {
 	if text == "" {
 		return nil
 	}
-	q, ok := fsm.QueueByARN(v, s.cfg.Region, x.Account, deadLetterQueue(text))
+	q, ok := sqsfsm.QueueByARN(v, s.cfg.Region, x.Account, deadLetterQueue(text))
 	if !ok || q.FIFO() != strings.HasSuffix(x.Endpoint, ".fifo") && x.Protocol == "sqs" || q.FIFO() && x.Protocol != "sqs" {
 		return invalid("RedrivePolicy", "deadLetterTargetArn must be the ARN of a queue of the account, of the subscriber's type.")
 	}
 	return nil
 }
 
-func (s *Service) findSubscription(v *fsm.View, account, arn string) (fsm.Subscription, error) {
-	x, ok := fsm.SubscriptionByARN(v, s.cfg.Region, fsm.AccountID(account), arn)
+func (s *Service) findSubscription(v *fsm.View, account, arn string) (snsfsm.Subscription, error) {
+	x, ok := snsfsm.SubscriptionByARN(v, s.cfg.Region, fsm.AccountID(account), arn)
 	switch {
 	case ok:
 		return x, nil
@@ -172,8 +176,11 @@ func (s *Service) SetSubscriptionAttributes(
 		if err := s.setSubscriptionAttribute(d.View(), &x, *in.AttributeName, aws.ToString(in.AttributeValue)); err != nil {
 			return err
 		}
-		if _, err = filterOf(&x); err == nil {
-			fsm.Subscriptions.Save(d, x.Key(), x)
+		if strings.HasPrefix(*in.AttributeName, "FilterPolicy") {
+			err = cmp.Or(checkFilter(&x), checkFilterCount(d.View(), &x))
+		}
+		if err == nil {
+			snsfsm.Subscriptions.Save(d, x.Key(), x)
 		}
 		return err
 	})
@@ -189,7 +196,7 @@ func (s *Service) GetSubscriptionAttributes(
 		if err != nil {
 			return err
 		}
-		topic, _ := fsm.Topics.Get(v, fsm.TopicKey(x.Account, x.Topic))
+		topic, _ := snsfsm.Topics.Get(v, snsfsm.TopicKey(x.Account, x.Topic))
 		out.Attributes = map[string]string{
 			"SubscriptionArn": x.ARN(s.cfg.Region), "TopicArn": s.arn(&topic), "Owner": c.Account, "Protocol": x.Protocol,
 			"Endpoint": x.Endpoint, "SubscriptionPrincipal": x.Principal, "RawMessageDelivery": "false",
@@ -218,27 +225,27 @@ func (s *Service) listSubscriptions(
 		if err != nil {
 			return err
 		}
-		var all []fsm.Subscription
-		for key, x := range fsm.Subscriptions.From(v, max(prefix, page.After)) {
+		var all []snsfsm.Subscription
+		for key, x := range snsfsm.Subscriptions.From(v, max(prefix, page.After)) {
 			if !strings.HasPrefix(key, prefix) || len(all) > pageSize+1 {
 				break
 			}
 			all = append(all, x)
 		}
-		all, next = operation.Cut(page, all, func(x fsm.Subscription) string { return x.Key() })
+		all, next = operation.Cut(page, all, func(x snsfsm.Subscription) string { return x.Key() })
 		rows = operation.Each(all, s.subscriptionOut)
 		return nil
 	})
 	return rows, next, err
 }
 
-func (s *Service) subscriptionOut(x fsm.Subscription) types.Subscription {
+func (s *Service) subscriptionOut(x snsfsm.Subscription) types.Subscription {
 	arn := x.ARN(s.cfg.Region)
 	if x.Asked != 0 {
 		arn = "PendingConfirmation"
 	}
 	return types.Subscription{
-		SubscriptionArn: &arn, TopicArn: aws.String(fsm.TopicARN(s.cfg.Region, x.Account, x.Topic)),
+		SubscriptionArn: &arn, TopicArn: aws.String(snsfsm.TopicARN(s.cfg.Region, x.Account, x.Topic)),
 		Owner: aws.String(string(x.Account)), Protocol: &x.Protocol, Endpoint: &x.Endpoint,
 	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"hive/fsm"
 	"hive/internal/reconcile"
+	"hive/service/sns/snsfsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 func (s *Service) sweeper() reconcile.Loop {
@@ -22,7 +24,7 @@ func (s *Service) sweep(ctx context.Context) error {
 	if err != nil || !used {
 		return err
 	}
-	return errors.Join(s.dropUnconfirmed(ctx), s.sweepQueues(ctx, fsm.TopicPrefix), s.sweepQueues(ctx, fsm.SubscriptionPrefix))
+	return errors.Join(s.dropUnconfirmed(ctx), s.sweepQueues(ctx, snsfsm.TopicPrefix), s.sweepQueues(ctx, snsfsm.SubscriptionPrefix))
 }
 
 func (s *Service) dropUnconfirmed(ctx context.Context) error {
@@ -30,9 +32,9 @@ func (s *Service) dropUnconfirmed(ctx context.Context) error {
 	for found := atOnce; found == atOnce; {
 		err := s.steps.Change(ctx, func(d *fsm.Draft) error {
 			found = 0
-			for key, x := range fsm.Subscriptions.Scan(d.View(), "") {
+			for key, x := range snsfsm.Subscriptions.Scan(d.View(), "") {
 				if s.expired(&x) && found < atOnce {
-					fsm.Subscriptions.Remove(d, key)
+					snsfsm.Subscriptions.Remove(d, key)
 					found++
 				}
 			}
@@ -48,10 +50,10 @@ func (s *Service) dropUnconfirmed(ctx context.Context) error {
 func (s *Service) sweepQueues(ctx context.Context, prefix string) error {
 	// The survey comes first. A record is created before its first message, so a queue without one has lost it.
 	all, failed := s.cfg.Messages.Survey(ctx, prefix+"-")
-	exists := map[fsm.QueueID]bool{}
+	exists := map[sqsfsm.QueueID]bool{}
 	err := s.steps.Read(ctx, func(v *fsm.View) error {
 		for _, stats := range all {
-			exists[stats.Queue] = fsm.HasTopicQueue(v, stats.Queue)
+			exists[stats.Queue] = snsfsm.HasTopicQueue(v, stats.Queue)
 		}
 		return nil
 	})

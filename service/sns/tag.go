@@ -12,6 +12,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/sns/snsfsm"
 )
 
 func adding(tags []types.Tag) operation.TagChange {
@@ -52,16 +53,16 @@ func (s *Service) ListTagsForResource(
 	})
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
-	for _, x := range fsm.Topics.Scan(v, fsm.TopicKey(owner, "")) {
+	for _, x := range snsfsm.Topics.Scan(v, snsfsm.TopicKey(owner, "")) {
 		visit(s.arn(&x), x.Tags)
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
-	return asResource(s.update(ctx, c, arn, func(_ *fsm.View, x *fsm.Topic) (err error) {
+	return asResource(s.update(ctx, c, arn, func(_ *fsm.View, x *snsfsm.Topic) (err error) {
 		x.Tags, err = s.steps.Retag(x.Tags, change)
 		return err
 	}))

@@ -19,6 +19,8 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/sns/snsfsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 var topicName = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.fifo)?$`)
@@ -49,16 +51,16 @@ func (s *Service) CreateTopic(
 				return err
 			}
 		}
-		if old, exists := fsm.Topics.Read(d, x.Key()); exists {
+		if old, exists := snsfsm.Topics.Read(d, x.Key()); exists {
 			return sameTopic(d.View(), &old, &x, in)
 		}
-		fsm.Topics.Save(d, x.Key(), x)
+		snsfsm.Topics.Save(d, x.Key(), x)
 		return nil
 	})
 }
 
-func (s *Service) newTopic(c *principal.Caller, in *sdk.CreateTopicInput) (x fsm.Topic, err error) {
-	x = fsm.Topic{Account: fsm.AccountID(c.Account), Name: *in.Name}
+func (s *Service) newTopic(c *principal.Caller, in *sdk.CreateTopicInput) (x snsfsm.Topic, err error) {
+	x = snsfsm.Topic{Account: fsm.AccountID(c.Account), Name: *in.Name}
 	switch {
 	case len(x.Name) > maxName || !topicName.MatchString(x.Name):
 		return x, invalid("Topic Name", "")
@@ -71,12 +73,12 @@ func (s *Service) newTopic(c *principal.Caller, in *sdk.CreateTopicInput) (x fsm
 	if err != nil {
 		return x, err
 	}
-	x.ID, x.Policy = fsm.QueueID(fsm.TopicPrefix+"-"+id.String()), s.defaultPolicy(&x)
+	x.ID, x.Policy = sqsfsm.QueueID(snsfsm.TopicPrefix+"-"+id.String()), s.defaultPolicy(&x)
 	x.Tags, err = s.steps.Retag(nil, adding(in.Tags))
 	return x, err
 }
 
-func sameTopic(v *fsm.View, old, wanted *fsm.Topic, in *sdk.CreateTopicInput) error {
+func sameTopic(v *fsm.View, old, wanted *snsfsm.Topic, in *sdk.CreateTopicInput) error {
 	for name := range in.Attributes {
 		if old.Attributes[name] != wanted.Attributes[name] || name == "Policy" && old.PolicyNow(v) != wanted.Policy {
 			return invalid("Attributes", "Topic already exists with different attributes")
@@ -97,7 +99,7 @@ const (
 	maxAttribute   = 2048
 )
 
-func (s *Service) setTopicAttribute(v *fsm.View, x *fsm.Topic, name, value string) (err error) {
+func (s *Service) setTopicAttribute(v *fsm.View, x *snsfsm.Topic, name, value string) (err error) {
 	valid := len(value) <= maxAttribute
 	switch oneOf := func(values ...string) bool { return value == "" || slices.Contains(values, value) }; name {
 	case "Policy":
@@ -150,7 +152,7 @@ func readSwitch(value string) (stored string, valid bool) {
 func (s *Service) SetTopicAttributes(
 	ctx context.Context, c *principal.Caller, in *sdk.SetTopicAttributesInput,
 ) (*sdk.SetTopicAttributesOutput, error) {
-	return &sdk.SetTopicAttributesOutput{}, s.update(ctx, c, *in.TopicArn, func(v *fsm.View, x *fsm.Topic) error {
+	return &sdk.SetTopicAttributesOutput{}, s.update(ctx, c, *in.TopicArn, func(v *fsm.View, x *snsfsm.Topic) error {
 		return s.setTopicAttribute(v, x, *in.AttributeName, aws.ToString(in.AttributeValue))
 	})
 }
@@ -193,7 +195,7 @@ func (s *Service) DeleteTopic(
 			return nil
 		}
 		if err == nil {
-			fsm.Topics.Remove(d, x.Key())
+			snsfsm.Topics.Remove(d, x.Key())
 		}
 		return err
 	})

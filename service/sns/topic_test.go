@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
 
 	"hive/fsm"
+	"hive/service/sns/snsfsm"
 )
 
 const raw = "RawMessageDelivery"
@@ -121,5 +122,5 @@ func TestTheSweeperRemovesWhatNobodyWillRead(t *testing.T) {
 	if len(left) != 1 || left[0].Backlog.Count != 1 {
 		t.Errorf("%+v", left)
 	}
-	r.NoError(r.Group.View(func(v *fsm.View) error { r.equal(fsm.Subscriptions.Count(v), 0); return nil }))
+	r.NoError(r.Group.View(func(v *fsm.View) error { r.equal(snsfsm.Subscriptions.Count(v), 0); return nil }))
 }

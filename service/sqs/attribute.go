@@ -12,6 +12,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 // AWS's limits, in seconds and bytes.
@@ -22,7 +23,7 @@ const (
 	maxSize       = 1 << 20
 )
 
-var defaultSettings = fsm.QueueSettings{
+var defaultSettings = sqsfsm.QueueSettings{
 	MaxSize: maxSize, Retention: 4 * 24 * 60 * 60, Visibility: 30, ManagedEncryption: true, KeyReuse: 300,
 }
 
@@ -32,7 +33,7 @@ type numberAttribute struct {
 	least, most int64
 }
 
-func numberAttributes(x *fsm.Queue) map[string]numberAttribute {
+func numberAttributes(x *sqsfsm.Queue) map[string]numberAttribute {
 	return map[string]numberAttribute{
 		"DelaySeconds":                  {&x.Delay, 0, maxDelay},
 		"MaximumMessageSize":            {&x.MaxSize, 1024, maxSize},
@@ -49,7 +50,7 @@ type switchAttribute struct {
 	off, on string
 }
 
-func switchAttributes(x *fsm.Queue) map[string]switchAttribute {
+func switchAttributes(x *sqsfsm.Queue) map[string]switchAttribute {
 	all := map[string]switchAttribute{"SqsManagedSseEnabled": {&x.ManagedEncryption, "false", "true"}}
 	if x.FIFO() {
 		all["ContentBasedDeduplication"] = switchAttribute{&x.ContentDeduplication, "false", "true"}
@@ -67,7 +68,7 @@ func invalidAttribute(name, reason string) error {
 	return bad("InvalidAttributeValue", "Invalid value for the parameter %s. Reason: %s", name, reason)
 }
 
-func (s *Service) setAttributes(v *fsm.View, x *fsm.Queue, values map[string]string) error {
+func (s *Service) setAttributes(v *fsm.View, x *sqsfsm.Queue, values map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if err := s.setAttribute(v, x, name, values[name]); err != nil {
 			return err
@@ -91,7 +92,7 @@ func (s *Service) setAttributes(v *fsm.View, x *fsm.Queue, values map[string]str
 
 const maxKeyName = 2048
 
-func (s *Service) setAttribute(v *fsm.View, x *fsm.Queue, name, text string) error {
+func (s *Service) setAttribute(v *fsm.View, x *sqsfsm.Queue, name, text string) error {
 	if a, ok := numberAttributes(x)[name]; ok {
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || n < a.least || n > a.most {
@@ -130,7 +131,7 @@ func (s *Service) setAttribute(v *fsm.View, x *fsm.Queue, name, text string) err
 func decimal(n int64) string { return strconv.FormatInt(n, 10) }
 
 // settingsOf returns the attributes that can be set. Those without a value are "".
-func (s *Service) settingsOf(v *fsm.View, x *fsm.Queue) map[string]string {
+func (s *Service) settingsOf(v *fsm.View, x *sqsfsm.Queue) map[string]string {
 	all := map[string]string{
 		"KmsMasterKeyId": x.KeyName, "Policy": x.PolicyNow(v),
 		"RedrivePolicy": s.redrivePolicyOf(x), "RedriveAllowPolicy": redriveAllowPolicyOf(x),
@@ -156,7 +157,7 @@ func (s *Service) settingsOf(v *fsm.View, x *fsm.Queue) map[string]string {
 func (s *Service) SetQueueAttributes(
 	ctx context.Context, c *principal.Caller, in *sdk.SetQueueAttributesInput,
 ) (*sdk.SetQueueAttributesOutput, error) {
-	return &sdk.SetQueueAttributesOutput{}, s.update(ctx, c, *in.QueueUrl, func(v *fsm.View, x *fsm.Queue) error {
+	return &sdk.SetQueueAttributesOutput{}, s.update(ctx, c, *in.QueueUrl, func(v *fsm.View, x *sqsfsm.Queue) error {
 		x.Changed = s.now()
 		return s.setAttributes(v, x, in.Attributes)
 	})
@@ -171,7 +172,7 @@ const (
 func (s *Service) GetQueueAttributes(
 	ctx context.Context, c *principal.Caller, in *sdk.GetQueueAttributesInput,
 ) (*sdk.GetQueueAttributesOutput, error) {
-	var x fsm.Queue
+	var x sqsfsm.Queue
 	var all map[string]string
 	err := s.cfg.Control.View(func(v *fsm.View) (err error) {
 		x, err = find(v, c, *in.QueueUrl)
@@ -203,7 +204,7 @@ func (s *Service) GetQueueAttributes(
 	return &sdk.GetQueueAttributesOutput{Attributes: all}, nil
 }
 
-func (s *Service) addCounts(ctx context.Context, x *fsm.Queue, all map[string]string) error {
+func (s *Service) addCounts(ctx context.Context, x *sqsfsm.Queue, all map[string]string) error {
 	ctx, cancel := context.WithTimeout(ctx, operation.Deadline)
 	defer cancel()
 	stats, err := s.cfg.Messages.Stats(ctx, x.ID)

@@ -12,6 +12,7 @@ import (
 
 	"hive/fsm"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 type redrivePolicy struct {
@@ -38,22 +39,22 @@ func writeJSON(value any) string {
 	return string(text)
 }
 
-func (s *Service) redrivePolicyOf(x *fsm.Queue) string {
+func (s *Service) redrivePolicyOf(x *sqsfsm.Queue) string {
 	if x.DeadLetterQueue == "" {
 		return ""
 	}
-	target := fsm.QueueARN(s.cfg.Region, x.Account, x.DeadLetterQueue)
+	target := sqsfsm.QueueARN(s.cfg.Region, x.Account, x.DeadLetterQueue)
 	return writeJSON(redrivePolicy{target, json.Number(decimal(x.MaxReceives))})
 }
 
-func redriveAllowPolicyOf(x *fsm.Queue) string {
+func redriveAllowPolicyOf(x *sqsfsm.Queue) string {
 	if x.RedrivePermission == "" {
 		return ""
 	}
 	return writeJSON(redriveAllowPolicy{x.RedrivePermission, x.RedriveSources})
 }
 
-func (s *Service) setRedrivePolicy(v *fsm.View, x *fsm.Queue, text string) error {
+func (s *Service) setRedrivePolicy(v *fsm.View, x *sqsfsm.Queue, text string) error {
 	if x.DeadLetterQueue, x.MaxReceives = "", 0; text == "" {
 		return nil
 	}
@@ -62,7 +63,7 @@ func (s *Service) setRedrivePolicy(v *fsm.View, x *fsm.Queue, text string) error
 	if !readJSON(text, &p) {
 		return refuse("Redrive policy is not a valid JSON map with deadLetterTargetArn and maxReceiveCount.")
 	}
-	target, found := fsm.QueueByARN(v, s.cfg.Region, x.Account, p.Target)
+	target, found := sqsfsm.QueueByARN(v, s.cfg.Region, x.Account, p.Target)
 	switch count, err := strconv.ParseInt(string(p.MaxReceives), 10, 64); {
 	case p.Target == "":
 		return refuse("Redrive policy does not contain mandatory attribute: deadLetterTargetArn.")
@@ -89,7 +90,7 @@ const (
 	maxARN            = 200
 )
 
-func setRedriveAllowPolicy(x *fsm.Queue, text string) error {
+func setRedriveAllowPolicy(x *sqsfsm.Queue, text string) error {
 	var p redriveAllowPolicy
 	refuse := func(reason string) error { return invalidValue(text, "RedriveAllowPolicy", reason) }
 	switch {
@@ -107,7 +108,7 @@ func setRedriveAllowPolicy(x *fsm.Queue, text string) error {
 
 // moveDeadLetters moves the messages that have been received too often, and returns the others. Without a dead-letter
 // queue that accepts them, they stay in their queue.
-func (s *Service) moveDeadLetters(ctx context.Context, x *fsm.Queue, taken []messages.Received) ([]messages.Received, error) {
+func (s *Service) moveDeadLetters(ctx context.Context, x *sqsfsm.Queue, taken []messages.Received) ([]messages.Received, error) {
 	exhausted := func(m messages.Received) bool { return x.DeadLetterQueue != "" && m.Message.Receives > x.MaxReceives }
 	if !slices.ContainsFunc(taken, exhausted) {
 		return taken, nil
@@ -133,9 +134,9 @@ func (s *Service) moveDeadLetters(ctx context.Context, x *fsm.Queue, taken []mes
 }
 
 // byName returns a queue, or nil.
-func (s *Service) byName(account fsm.AccountID, name string) (found *fsm.Queue, err error) {
+func (s *Service) byName(account fsm.AccountID, name string) (found *sqsfsm.Queue, err error) {
 	err = s.cfg.Control.View(func(v *fsm.View) error {
-		if x, ok := fsm.Queues.Get(v, fsm.QueueKey(account, name)); ok {
+		if x, ok := sqsfsm.Queues.Get(v, sqsfsm.QueueKey(account, name)); ok {
 			found = &x
 		}
 		return nil
@@ -145,13 +146,9 @@ func (s *Service) byName(account fsm.AccountID, name string) (found *fsm.Queue, 
 
 // transfer moves received messages to another queue, which may be in another index group. It adds them there before it
 // deletes them here. If it is interrupted, they become visible again, and the next attempt is deduplicated.
-func (s *Service) transfer(ctx context.Context, from, to *fsm.Queue, all []incoming, dead bool) error {
-	batch, err := s.newBatch(to)
-	if err != nil {
-		return err
-	}
-	batch.Moved = dead
-	var handles []fsm.MessageHandle
+func (s *Service) transfer(ctx context.Context, from, to *sqsfsm.Queue, all []incoming, dead bool) error {
+	batch := messages.Batch{Owned: owned(to), Moved: dead, Relayed: true}
+	var handles []sqsfsm.MessageHandle
 	for _, m := range all {
 		stored, err := s.moved(from, to, m, dead)
 		if err != nil {
@@ -167,7 +164,7 @@ func (s *Service) transfer(ctx context.Context, from, to *fsm.Queue, all []incom
 }
 
 // moved returns a message's record in its next queue. A dead letter stays the same message, and a redriven one is new.
-func (s *Service) moved(from, to *fsm.Queue, m incoming, dead bool) (stored fsm.NewMessage, err error) {
+func (s *Service) moved(from, to *sqsfsm.Queue, m incoming, dead bool) (stored sqsfsm.NewMessage, err error) {
 	next := &outgoing{content: *m.content, handle: m.Message.Handle()}
 	if next.Source = from.Name; !dead {
 		next.Source, next.delay = "", to.Delay

@@ -9,9 +9,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"hive/fsm"
 	"hive/index/indextest"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 func redrive(target string, receives int) string {
@@ -91,7 +91,7 @@ func TestADeadLetterIsNeitherLostNorDoubledWhenItsMoveIsInterrupted(t *testing.T
 		q, dead = dead, q
 	}
 	r.ok(q.set("RedrivePolicy", redrive(dead.arn(), 1)))
-	deadGroup := r.index.Split(fsm.QueueObject(dead.record().ID))
+	deadGroup := r.index.Split(sqsfsm.QueueObject(dead.record().ID))
 	r.index.SetUnreachable(deadGroup, true)
 	q.kill("a")
 	q.counts("0 1 0")

@@ -7,37 +7,38 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/fsm"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 const managedKey = "alias/aws/sqs"
 
-func (s *Service) keyScope(x *fsm.Queue) fsm.KeyScope {
+func (s *Service) keyScope(x *sqsfsm.Queue) fsm.KeyScope {
 	return fsm.KeyScope{Region: s.cfg.Region, Account: x.Account, Managed: managedKey}
 }
 
 // kmsKey returns a usable key of the queue's account, or nil for the AWS managed key.
-func (s *Service) kmsKey(x *fsm.Queue, name string) (key *fsm.CustomerKey, err error) {
+func (s *Service) kmsKey(x *sqsfsm.Queue, name string) (key *fsm.CustomerKey, err error) {
 	err = s.cfg.Control.View(func(v *fsm.View) error {
-		var ok bool
-		switch key, ok = s.keyScope(x).Resolve(v, name); {
-		case !ok:
-			return bad("KMS.NotFoundException", "The account has no KMS key %s.", name)
-		case key == nil:
-		case !key.Symmetric():
-			return bad("KMS.InvalidKeyUsageException", "The KMS key %s is not a symmetric encryption key.", name)
-		case key.PendingImport() || key.Deletion != 0:
-			return bad("KMS.InvalidStateException", "The KMS key %s is pending deletion or import.", name)
-		case key.Disabled:
-			return bad("KMS.DisabledException", "The KMS key %s is disabled.", name)
+		var fault fsm.KeyFault
+		switch key, fault = s.keyScope(x).Usable(v, name); fault {
+		case fsm.KeyUsable:
+			return nil
+		case fsm.KeyMissing:
+			return bad("KMS.NotFoundException", "The KMS key %s %s.", name, fault)
+		case fsm.KeyNotSymmetric:
+			return bad("KMS.InvalidKeyUsageException", "The KMS key %s %s.", name, fault)
+		case fsm.KeyDisabled:
+			return bad("KMS.DisabledException", "The KMS key %s %s.", name, fault)
+		default:
+			return bad("KMS.InvalidStateException", "The KMS key %s %s.", name, fault)
 		}
-		return nil
 	})
 	return key, err
 }
 
 // permitKey returns the key with a name if the caller may use it for a queue. "" needs no permission, and returns nil.
 func (s *Service) permitKey(
-	ctx context.Context, c *principal.Caller, x *fsm.Queue, name string, operations ...string,
+	ctx context.Context, c *principal.Caller, x *sqsfsm.Queue, name string, operations ...string,
 ) (*fsm.CustomerKey, error) {
 	if name == "" {
 		return nil, nil
@@ -60,10 +61,10 @@ func (s *Service) permitKey(
 	return key, nil
 }
 
-func owned(x *fsm.Queue) messages.Owned { return messages.Owned{Queue: x.ID, Account: x.Account} }
+func owned(x *sqsfsm.Queue) messages.Owned { return messages.Owned{Queue: x.ID, Account: x.Account} }
 
 // dataKey returns the key for new messages of a queue. master seals it, or the account's own key if that is nil.
-func (s *Service) dataKey(x *fsm.Queue, master *fsm.CustomerKey) (messages.DataKey, error) {
+func (s *Service) dataKey(x *sqsfsm.Queue, master *fsm.CustomerKey) (messages.DataKey, error) {
 	if master == nil && !x.ManagedEncryption && x.KeyName == "" {
 		return messages.DataKey{}, nil
 	}
@@ -73,12 +74,12 @@ func (s *Service) dataKey(x *fsm.Queue, master *fsm.CustomerKey) (messages.DataK
 // decoder reads the messages of one receive.
 type decoder struct {
 	*messages.Decoder
-	queue *fsm.Queue
+	queue *sqsfsm.Queue
 }
 
 // newDecoder returns a decoder for a caller, who must be allowed to use the messages' KMS keys. c is nil for messages
 // that only move to another queue.
-func (s *Service) newDecoder(x *fsm.Queue, c *principal.Caller) *decoder {
+func (s *Service) newDecoder(x *sqsfsm.Queue, c *principal.Caller) *decoder {
 	return &decoder{s.cfg.Messages.NewDecoder(owned(x), func(ctx context.Context, id fsm.CustomerKeyID) (err error) {
 		if c != nil {
 			_, err = s.permitKey(ctx, c, x, string(id), "Decrypt")

@@ -20,6 +20,7 @@ import (
 	"hive/fsm"
 	"hive/index"
 	"hive/index/indextest"
+	"hive/service/sqs/sqsfsm"
 )
 
 func TestAMessageComesBackUntilItIsDeleted(t *testing.T) {
@@ -179,7 +180,7 @@ func TestMessagesAreEncryptedUnlessTheQueueSaysOtherwise(t *testing.T) {
 		q := r.create(fmt.Sprint(encrypted), "SqsManagedSseEnabled", fmt.Sprint(encrypted))
 		q.send("hunter2")
 		r.NoError(r.index.State(fsm.IndexGroupID(0)).View(func(v *fsm.View) error {
-			if stored, _ := fsm.MessageContentOf(v, q.record().ID, 1); strings.Contains(string(stored.Data), "hunter2") == encrypted {
+			if stored, _ := sqsfsm.MessageContentOf(v, q.record().ID, 1); strings.Contains(string(stored.Data), "hunter2") == encrypted {
 				t.Errorf("%s stores %q", q.name, stored.Data)
 			}
 			return nil
@@ -193,8 +194,17 @@ func TestALostBlobHoldsUpOnlyItsMessageGroup(t *testing.T) {
 	r := newRig(t)
 	q := r.create("jobs.fifo")
 	q.send(strings.Repeat("a", 9000), "a2", "b1")
-	r.blobs.Clear()
+	r.blobs.Away.Store(true)
+	r.blobs.Stored.Clear()
 	q.expect(10, "b1")
+}
+
+func TestABlobThatIsLostForGoodHoldsUpNothing(t *testing.T) {
+	r := newRig(t)
+	q := r.create("jobs.fifo")
+	q.send(strings.Repeat("a", 9000), "a2")
+	r.blobs.Stored.Clear()
+	q.expect(1, "a2")
 }
 
 // The node has no replica, so it learns of everything by asking.
@@ -212,7 +222,7 @@ func TestALongPollFollowsItsQueueThroughASplit(t *testing.T) {
 		}
 		polled <- out
 	}()
-	for id, step := r.index.BeginSplit(fsm.QueueObject(q.record().ID)), index.Begun; step != index.Finished; {
+	for id, step := r.index.BeginSplit(sqsfsm.QueueObject(q.record().ID)), index.Begun; step != index.Finished; {
 		step = r.index.Step(id)
 		found := 0
 		r.NoError(r.index.KeyedBlobs(t.Context(), nil, func(fsm.BlobRef) bool { found++; return true }))

@@ -16,6 +16,7 @@ import (
 	"hive/service"
 	"hive/service/kms/keystore"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 const (
@@ -35,7 +36,7 @@ type mover struct {
 
 func (s *Service) mover() reconcile.Loop {
 	m := &mover{Service: s}
-	loop := s.cfg.Controller("sqs-move-tasks", m.pass, fsm.Queues)
+	loop := s.cfg.Controller("sqs-move-tasks", m.pass, sqsfsm.Queues)
 	loop.Reset = func() { m.running = false }
 	loop.Next = func() time.Duration {
 		if m.running {
@@ -52,9 +53,9 @@ func (m *mover) pass(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	var sources []fsm.Queue
+	var sources []sqsfsm.Queue
 	err := m.cfg.Control.View(func(v *fsm.View) error {
-		for _, x := range fsm.Queues.Scan(v, "") {
+		for _, x := range sqsfsm.Queues.Scan(v, "") {
 			if x.RunningMove() != nil {
 				sources = append(sources, x)
 			}
@@ -76,8 +77,8 @@ func (m *mover) pass(ctx context.Context) error {
 	return work.Wait()
 }
 
-func (s *Service) resource(x *fsm.Queue) supervise.Resource {
-	return supervise.Record("queue", x.ID, x.Rev, fsm.Queues.Revision(s.cfg.Control, x.Key()))
+func (s *Service) resource(x *sqsfsm.Queue) supervise.Resource {
+	return supervise.Record("queue", x.ID, x.Rev, sqsfsm.Queues.Revision(s.cfg.Control, x.Key()))
 }
 
 // moveFailure is a reason to end a task. Other errors are retried.
@@ -100,7 +101,7 @@ func failureOf(err error) string {
 
 // advance moves one interval's messages of a queue's task. A task ends with the number of messages that it found at its
 // start, because those that fail again come back.
-func (s *Service) advance(ctx context.Context, x *fsm.Queue) error {
+func (s *Service) advance(ctx context.Context, x *sqsfsm.Queue) error {
 	task := x.RunningMove()
 	budget := min(int64(cmp.Or(task.Rate, maxMoveRate)), task.Total-task.Moved)
 	moved, empty, err := s.moveUpTo(ctx, x, budget)
@@ -109,28 +110,28 @@ func (s *Service) advance(ctx context.Context, x *fsm.Queue) error {
 		err = nil
 	}
 	return errors.Join(err, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		now, _ := fsm.Queues.Read(d, x.Key())
-		i := slices.IndexFunc(now.Moves, func(other fsm.MoveTask) bool { return other.ID == task.ID })
+		now, _ := sqsfsm.Queues.Read(d, x.Key())
+		i := slices.IndexFunc(now.Moves, func(other sqsfsm.MoveTask) bool { return other.ID == task.ID })
 		if i < 0 {
 			return nil
 		}
 		t := &now.Moves[i]
 		switch t.Moved += moved; {
-		case t.State == fsm.MoveRunning && failure != "":
-			t.State, t.Failure, t.Permitted = fsm.MoveFailed, failure, nil
-		case t.State == fsm.MoveRunning && (empty || t.Moved >= t.Total):
-			t.State, t.Permitted = fsm.MoveCompleted, nil
+		case t.State == sqsfsm.MoveRunning && failure != "":
+			t.State, t.Failure, t.Permitted = sqsfsm.MoveFailed, failure, nil
+		case t.State == sqsfsm.MoveRunning && (empty || t.Moved >= t.Total):
+			t.State, t.Permitted = sqsfsm.MoveCompleted, nil
 		case moved == 0:
 			return nil
 		}
-		fsm.Queues.Save(d, now.Key(), now)
+		sqsfsm.Queues.Save(d, now.Key(), now)
 		return nil
 	}))
 }
 
 // moveUpTo moves messages, and reports whether the queue has none left. Those in flight count as left, because they may be
 // from an interrupted move.
-func (s *Service) moveUpTo(ctx context.Context, x *fsm.Queue, budget int64) (moved int64, empty bool, err error) {
+func (s *Service) moveUpTo(ctx context.Context, x *sqsfsm.Queue, budget int64) (moved int64, empty bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, operation.Deadline)
 	defer cancel()
 	for began := time.Now(); moved < budget && time.Since(began) < moveEvery; {
@@ -152,7 +153,7 @@ func (s *Service) moveUpTo(ctx context.Context, x *fsm.Queue, budget int64) (mov
 }
 
 // redrive sends received messages to their destinations in order, and returns how many have moved.
-func (s *Service) redrive(ctx context.Context, x *fsm.Queue, taken []messages.Received) (moved int, err error) {
+func (s *Service) redrive(ctx context.Context, x *sqsfsm.Queue, taken []messages.Received) (moved int, err error) {
 	if taken, err = s.dropExpired(ctx, x, taken); err != nil {
 		return 0, err
 	}
@@ -170,11 +171,11 @@ func (s *Service) redrive(ctx context.Context, x *fsm.Queue, taken []messages.Re
 	return moved, err
 }
 
-func destinationOf(x *fsm.Queue, m incoming) string {
+func destinationOf(x *sqsfsm.Queue, m incoming) string {
 	return cmp.Or(x.RunningMove().Destination, m.Source)
 }
 
-func (s *Service) moveTo(ctx context.Context, x *fsm.Queue, name string, all []incoming) error {
+func (s *Service) moveTo(ctx context.Context, x *sqsfsm.Queue, name string, all []incoming) error {
 	to, err := s.byName(x.Account, name)
 	switch {
 	case err != nil:

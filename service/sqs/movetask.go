@@ -13,6 +13,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 const (
@@ -24,8 +25,8 @@ func notFound(format string, args ...any) error {
 	return protocol.Errorf(http.StatusNotFound, "ResourceNotFoundException", format, args...)
 }
 
-func (s *Service) byARN(v *fsm.View, c *principal.Caller, parameter, arn string) (fsm.Queue, error) {
-	x, ok := fsm.QueueByARN(v, s.cfg.Region, fsm.AccountID(c.Account), arn)
+func (s *Service) byARN(v *fsm.View, c *principal.Caller, parameter, arn string) (sqsfsm.Queue, error) {
+	x, ok := sqsfsm.QueueByARN(v, s.cfg.Region, fsm.AccountID(c.Account), arn)
 	if !ok {
 		return x, notFound("The resource that you specified for the %s parameter doesn't exist.", parameter)
 	}
@@ -35,19 +36,19 @@ func (s *Service) byARN(v *fsm.View, c *principal.Caller, parameter, arn string)
 // moveEnds returns the source of a task and the queues that its messages can go to.
 func (s *Service) moveEnds(
 	ctx context.Context, c *principal.Caller, in *sdk.StartMessageMoveTaskInput,
-) (source fsm.Queue, destinations []fsm.Queue, err error) {
+) (source sqsfsm.Queue, destinations []sqsfsm.Queue, err error) {
 	err = s.steps.Read(ctx, func(v *fsm.View) error {
 		if source, err = s.byARN(v, c, "SourceArn", *in.SourceArn); err != nil {
 			return err
 		}
-		if destinations = fsm.DeadLetterSources(v, &source); len(destinations) == 0 {
+		if destinations = sqsfsm.DeadLetterSources(v, &source); len(destinations) == 0 {
 			return invalid("Source queue must be configured as a Dead Letter Queue.")
 		}
 		if aws.ToString(in.DestinationArn) == "" {
 			return nil
 		}
 		to, err := s.byARN(v, c, "DestinationArn", *in.DestinationArn)
-		if destinations = []fsm.Queue{to}; err == nil && (to.ID == source.ID || to.FIFO() != source.FIFO()) {
+		if destinations = []sqsfsm.Queue{to}; err == nil && (to.ID == source.ID || to.FIFO() != source.FIFO()) {
 			return invalidValue(*in.DestinationArn, "DestinationArn", "It must be another queue of the same type as the source.")
 		}
 		return err
@@ -56,7 +57,7 @@ func (s *Service) moveEnds(
 }
 
 // permittedDestinations returns those of the queues to which the caller may send, or a denial if there is none.
-func (s *Service) permittedDestinations(ctx context.Context, c *principal.Caller, all []fsm.Queue) (ids []fsm.QueueID, err error) {
+func (s *Service) permittedDestinations(ctx context.Context, c *principal.Caller, all []sqsfsm.Queue) (ids []sqsfsm.QueueID, err error) {
 	for i := range all {
 		caller := *c // the authorizer writes to it
 		if err = s.cfg.Authorize(ctx, &caller, "SendMessage", &sdk.SendMessageInput{QueueUrl: &all[i].Name}); err != nil {
@@ -76,7 +77,7 @@ func (s *Service) permittedDestinations(ctx context.Context, c *principal.Caller
 func (s *Service) StartMessageMoveTask(
 	ctx context.Context, c *principal.Caller, in *sdk.StartMessageMoveTaskInput,
 ) (*sdk.StartMessageMoveTaskOutput, error) {
-	task := fsm.MoveTask{State: fsm.MoveRunning, Started: s.now(), Rate: aws.ToInt32(in.MaxNumberOfMessagesPerSecond)}
+	task := sqsfsm.MoveTask{State: sqsfsm.MoveRunning, Started: s.now(), Rate: aws.ToInt32(in.MaxNumberOfMessagesPerSecond)}
 	if in.MaxNumberOfMessagesPerSecond != nil && (task.Rate < 1 || task.Rate > maxMoveRate) {
 		return nil, invalidValue(decimal(int64(task.Rate)), "MaxNumberOfMessagesPerSecond", "Must be between 1 and 500, if provided.")
 	}
@@ -99,8 +100,8 @@ func (s *Service) StartMessageMoveTask(
 	if task.Total = stats.Visible(); err != nil {
 		return nil, translate(err)
 	}
-	out := &sdk.StartMessageMoveTaskOutput{TaskHandle: aws.String(fsm.MoveTaskHandle(source.Name, task.ID))}
-	return out, s.update(ctx, c, source.Name, func(_ *fsm.View, x *fsm.Queue) error {
+	out := &sdk.StartMessageMoveTaskOutput{TaskHandle: aws.String(sqsfsm.MoveTaskHandle(source.Name, task.ID))}
+	return out, s.update(ctx, c, source.Name, func(_ *fsm.View, x *sqsfsm.Queue) error {
 		if x.RunningMove() != nil {
 			return bad("AWS.SimpleQueueService.UnsupportedOperation",
 				"There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
@@ -114,16 +115,16 @@ func (s *Service) StartMessageMoveTask(
 func (s *Service) CancelMessageMoveTask(
 	ctx context.Context, c *principal.Caller, in *sdk.CancelMessageMoveTaskInput,
 ) (*sdk.CancelMessageMoveTaskOutput, error) {
-	name, id := fsm.ParseMoveTaskHandle(*in.TaskHandle)
+	name, id := sqsfsm.ParseMoveTaskHandle(*in.TaskHandle)
 	out := &sdk.CancelMessageMoveTaskOutput{}
 	return out, s.steps.Change(ctx, func(d *fsm.Draft) error {
-		x, _ := fsm.Queues.Read(d, fsm.QueueKey(fsm.AccountID(c.Account), name))
+		x, _ := sqsfsm.Queues.Read(d, sqsfsm.QueueKey(fsm.AccountID(c.Account), name))
 		task := x.RunningMove()
 		if task == nil || task.ID != id {
 			return notFound("Task does not exist, or is not running.")
 		}
-		task.State, task.Permitted, out.ApproximateNumberOfMessagesMoved = fsm.MoveCancelled, nil, task.Moved
-		fsm.Queues.Save(d, x.Key(), x)
+		task.State, task.Permitted, out.ApproximateNumberOfMessagesMoved = sqsfsm.MoveCancelled, nil, task.Moved
+		sqsfsm.Queues.Save(d, x.Key(), x)
 		return nil
 	})
 }
@@ -142,24 +143,24 @@ func (s *Service) ListMessageMoveTasks(
 	out := &sdk.ListMessageMoveTasksOutput{}
 	return out, s.steps.Read(ctx, func(v *fsm.View) error {
 		x, err := s.byARN(v, c, "SourceArn", *in.SourceArn)
-		out.Results = operation.Each(x.Moves[:min(most, len(x.Moves))], func(task fsm.MoveTask) types.ListMessageMoveTasksResultEntry {
+		out.Results = operation.Each(x.Moves[:min(most, len(x.Moves))], func(task sqsfsm.MoveTask) types.ListMessageMoveTasksResultEntry {
 			return s.taskOut(&x, &task)
 		})
 		return err
 	})
 }
 
-func (s *Service) taskOut(x *fsm.Queue, task *fsm.MoveTask) types.ListMessageMoveTasksResultEntry {
+func (s *Service) taskOut(x *sqsfsm.Queue, task *sqsfsm.MoveTask) types.ListMessageMoveTasksResultEntry {
 	out := types.ListMessageMoveTasksResultEntry{
 		Status: &task.State, SourceArn: aws.String(s.arn(x)), StartedTimestamp: task.Started,
 		ApproximateNumberOfMessagesMoved: task.Moved, ApproximateNumberOfMessagesToMove: &task.Total,
 		FailureReason: operation.Optional(task.Failure),
 	}
-	if task.State == fsm.MoveRunning {
-		out.TaskHandle = aws.String(fsm.MoveTaskHandle(x.Name, task.ID))
+	if task.State == sqsfsm.MoveRunning {
+		out.TaskHandle = aws.String(sqsfsm.MoveTaskHandle(x.Name, task.ID))
 	}
 	if task.Destination != "" {
-		out.DestinationArn = aws.String(fsm.QueueARN(s.cfg.Region, x.Account, task.Destination))
+		out.DestinationArn = aws.String(sqsfsm.QueueARN(s.cfg.Region, x.Account, task.Destination))
 	}
 	if task.Rate != 0 {
 		out.MaxNumberOfMessagesPerSecond = &task.Rate

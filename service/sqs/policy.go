@@ -17,13 +17,14 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/fsm"
 	"hive/service"
+	"hive/service/sqs/sqsfsm"
 )
 
 // maxPolicy is AWS's limit in bytes, without white space.
 const maxPolicy = 20 << 10
 
 // setPolicy gives a queue a policy, or removes it if text is "".
-func setPolicy(v *fsm.View, x *fsm.Queue, text string) error {
+func setPolicy(v *fsm.View, x *sqsfsm.Queue, text string) error {
 	if text == "" {
 		x.Policy, x.Trusted = "", nil
 		return nil
@@ -47,7 +48,7 @@ func setPolicy(v *fsm.View, x *fsm.Queue, text string) error {
 func (s *Service) editPolicy(
 	ctx context.Context, c *principal.Caller, url, label string, edit func(arn, policy string) (string, error),
 ) error {
-	return s.update(ctx, c, url, func(v *fsm.View, x *fsm.Queue) error {
+	return s.update(ctx, c, url, func(v *fsm.View, x *sqsfsm.Queue) error {
 		empty := `{"Version":"2012-10-17","Id":"` + s.arn(x) + `/SQSDefaultPolicy"}`
 		switch text, err := edit(s.arn(x), cmp.Or(x.PolicyNow(v), empty)); {
 		case errors.Is(err, service.ErrLabelExists):

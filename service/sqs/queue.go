@@ -17,6 +17,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 var queueName = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.fifo)?$`)
@@ -53,8 +54,8 @@ func (s *Service) CreateQueue(
 	if err != nil {
 		return nil, err
 	}
-	fresh := fsm.Queue{
-		ID: fsm.QueueID(fsm.QueuePrefix + "-" + id), Account: fsm.AccountID(c.Account), Name: *in.QueueName,
+	fresh := sqsfsm.Queue{
+		ID: sqsfsm.QueueID(sqsfsm.QueuePrefix + "-" + id), Account: fsm.AccountID(c.Account), Name: *in.QueueName,
 		QueueSettings: defaultSettings, Created: s.now(),
 	}
 	fresh.Changed = fresh.Created
@@ -69,16 +70,16 @@ func (s *Service) CreateQueue(
 		if err := s.setAttributes(d.View(), &x, in.Attributes); err != nil {
 			return err
 		}
-		if old, exists := fsm.Queues.Read(d, x.Key()); exists {
+		if old, exists := sqsfsm.Queues.Read(d, x.Key()); exists {
 			return s.sameQueue(d.View(), &old, &x, in)
 		}
-		fsm.Queues.Save(d, x.Key(), x)
+		sqsfsm.Queues.Save(d, x.Key(), x)
 		return nil
 	})
 }
 
 // sameQueue compares only what the request has specified, as AWS does.
-func (s *Service) sameQueue(v *fsm.View, old, wanted *fsm.Queue, in *sdk.CreateQueueInput) error {
+func (s *Service) sameQueue(v *fsm.View, old, wanted *sqsfsm.Queue, in *sdk.CreateQueueInput) error {
 	have, want := s.settingsOf(v, old), s.settingsOf(v, wanted)
 	for _, name := range slices.Sorted(maps.Keys(in.Attributes)) {
 		if have[name] != want[name] {
@@ -99,7 +100,7 @@ func (s *Service) DeleteQueue(
 	return &sdk.DeleteQueueOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := find(d.View(), c, *in.QueueUrl)
 		if err == nil {
-			fsm.Queues.Remove(d, x.Key())
+			sqsfsm.Queues.Remove(d, x.Key())
 		}
 		return err
 	})
@@ -111,7 +112,7 @@ func (s *Service) GetQueueUrl( //nolint:staticcheck // the name of the operation
 ) (*sdk.GetQueueUrlOutput, error) {
 	return &sdk.GetQueueUrlOutput{QueueUrl: aws.String(urlOf(c, *in.QueueName))}, s.steps.Read(ctx, func(v *fsm.View) error {
 		owner := aws.ToString(in.QueueOwnerAWSAccountId)
-		if owner != "" && owner != c.Account || !fsm.Queues.Has(v, fsm.QueueKey(fsm.AccountID(c.Account), *in.QueueName)) {
+		if owner != "" && owner != c.Account || !sqsfsm.Queues.Has(v, sqsfsm.QueueKey(fsm.AccountID(c.Account), *in.QueueName)) {
 			return errNoQueue
 		}
 		return nil
@@ -147,7 +148,7 @@ func (s *Service) ListQueues(
 	ctx context.Context, c *principal.Caller, in *sdk.ListQueuesInput,
 ) (*sdk.ListQueuesOutput, error) {
 	urls, next, err := s.list(ctx, c, in, func(v *fsm.View) (names []string, _ error) {
-		for _, x := range fsm.Queues.Scan(v, fsm.QueueKey(fsm.AccountID(c.Account), aws.ToString(in.QueueNamePrefix))) {
+		for _, x := range sqsfsm.Queues.Scan(v, sqsfsm.QueueKey(fsm.AccountID(c.Account), aws.ToString(in.QueueNamePrefix))) {
 			names = append(names, x.Name)
 		}
 		return names, nil
@@ -165,7 +166,7 @@ func (s *Service) ListDeadLetterSourceQueues(
 		if err != nil {
 			return nil, err
 		}
-		return operation.Each(fsm.DeadLetterSources(v, &x), func(x fsm.Queue) string { return x.Name }), nil
+		return operation.Each(sqsfsm.DeadLetterSources(v, &x), func(x sqsfsm.Queue) string { return x.Name }), nil
 	})
 	return &sdk.ListDeadLetterSourceQueuesOutput{QueueUrls: urls, NextToken: next}, err
 }

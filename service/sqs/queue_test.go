@@ -10,6 +10,7 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 func TestCreatingAQueueAgainComparesWhatTheRequestSpecifies(t *testing.T) {
@@ -150,8 +151,11 @@ func TestABacklogEndsAtItsQuotaOrAtAFullDisk(t *testing.T) {
 	}
 	r.fails("ServiceUnavailable")(r.SendMessage(t.Context(), in))
 	r.lowOnSpace.Store(false)
-	r.Must(&fsm.SetQuota{Account: q.record().Account, Name: fsm.QuotaQueueMiB, Limit: 16})
+	r.Must(&fsm.SetQuota{Account: q.record().Account, Name: sqsfsm.QuotaQueueMiB, Limit: 16})
 	r.fails("OverLimit")(r.SendMessage(t.Context(), in))
+	if n := r.blobs.Count(); n != 16 {
+		t.Errorf("%d blobs for 16 messages", n)
+	}
 	r.ok(q.delete(q.expect(1, body)[0]))
 	q.send(body)
 }

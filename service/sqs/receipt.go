@@ -15,27 +15,28 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 // A receipt handle is base64 of: 8 bytes sequence number | 16 bytes message ID | 8 bytes receipt | the queue's ID.
 const receiptSize = 32
 
-func receiptHandle(q fsm.QueueID, r messages.Receipt) string {
+func receiptHandle(q sqsfsm.QueueID, r messages.Receipt) string {
 	b := append(binary.BigEndian.AppendUint64(nil, r.Seq), r.ID[:]...)
 	return base64.RawURLEncoding.EncodeToString(append(binary.BigEndian.AppendUint64(b, r.Receipt), q...))
 }
 
 // readReceipts parses the handles of a queue's messages.
-func readReceipts(q fsm.QueueID, handles []string) ([]messages.Receipt, outcomes) {
+func readReceipts(q sqsfsm.QueueID, handles []string) ([]messages.Receipt, outcomes) {
 	all, refused := make([]messages.Receipt, len(handles)), make(outcomes, len(handles))
 	for i, handle := range handles {
 		b, err := base64.RawURLEncoding.DecodeString(handle)
-		if err != nil || len(b) < receiptSize || fsm.QueueID(b[receiptSize:]) != q {
+		if err != nil || len(b) < receiptSize || sqsfsm.QueueID(b[receiptSize:]) != q {
 			refused[i] = protocol.Errorf(http.StatusNotFound, "ReceiptHandleIsInvalid",
 				`The input receipt handle "%.200s" is not a valid receipt handle.`, handle)
 			continue
 		}
-		all[i].Seq, all[i].ID = binary.BigEndian.Uint64(b), fsm.MessageID(b[8:24])
+		all[i].Seq, all[i].ID = binary.BigEndian.Uint64(b), sqsfsm.MessageID(b[8:24])
 		all[i].Receipt = binary.BigEndian.Uint64(b[24:])
 	}
 	return all, refused
@@ -87,7 +88,7 @@ func (s *Service) delete(ctx context.Context, c *principal.Caller, url string, h
 			}
 		}
 	}
-	var valid []fsm.MessageHandle
+	var valid []sqsfsm.MessageHandle
 	for i, r := range receipts {
 		if refused[i] == nil {
 			valid = append(valid, r.MessageHandle)
@@ -142,12 +143,12 @@ func (s *Service) changeVisibility(
 		if err != nil {
 			return nil, translate(err)
 		}
-		var changes []fsm.VisibilityChange
+		var changes []sqsfsm.VisibilityChange
 		for i, r := range receipts {
 			if refused[i] != nil {
 				continue
 			}
-			change := fsm.VisibilityChange{MessageHandle: r.MessageHandle, Receipt: r.Receipt}
+			change := sqsfsm.VisibilityChange{MessageHandle: r.MessageHandle, Receipt: r.Receipt}
 			if change.Until, refused[i] = s.hiddenUntil(entries[i], standing[i]); refused[i] == nil {
 				changes = append(changes, change)
 			}

@@ -16,8 +16,8 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
-	"hive/fsm"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 // incoming is a message for its consumer.
@@ -50,7 +50,7 @@ func (s *Service) ReceiveMessage(
 	return out, translate(err)
 }
 
-func readReceive(x *fsm.Queue, in *sdk.ReceiveMessageInput) (r messages.Request, wait time.Duration, err error) {
+func readReceive(x *sqsfsm.Queue, in *sdk.ReceiveMessageInput) (r messages.Request, wait time.Duration, err error) {
 	most, seconds := protocol.Given(in.MaxNumberOfMessages, 1), protocol.Given(in.WaitTimeSeconds, x.Wait)
 	visibility := protocol.Given(in.VisibilityTimeout, x.Visibility)
 	switch {
@@ -84,7 +84,7 @@ func (s *Service) poll(ctx context.Context, d *decoder, r messages.Request, wait
 	}
 }
 
-func (s *Service) await(ctx context.Context, q fsm.QueueID, ends time.Time) bool {
+func (s *Service) await(ctx context.Context, q sqsfsm.QueueID, ends time.Time) bool {
 	if !time.Now().Before(ends) {
 		return false
 	}
@@ -95,7 +95,7 @@ func (s *Service) await(ctx context.Context, q fsm.QueueID, ends time.Time) bool
 	return s.cfg.Messages.Await(ctx, q)
 }
 
-// skipFor is how long a receive continues while it finds only expired messages and dead letters.
+// skipFor is how long a receive continues while it finds only expired or lost messages and dead letters.
 const skipFor = time.Second
 
 // receive takes messages, and on the way drops those that have expired and moves those that have failed too often.
@@ -113,20 +113,20 @@ func (s *Service) receive(ctx context.Context, d *decoder, r messages.Request) (
 		if taken, err = s.moveDeadLetters(ctx, d.queue, taken); err != nil {
 			return nil, err
 		}
-		if len(taken) > 0 || time.Since(began) > skipFor {
-			return d.decodeAll(ctx, taken)
+		if all, err := d.decodeAll(ctx, taken); len(all) > 0 || err != nil || time.Since(began) > skipFor {
+			return all, err
 		}
 	}
 }
 
 // expiredBefore returns the time of the oldest message that a queue retains.
-func (s *Service) expiredBefore(x *fsm.Queue) int64 {
+func (s *Service) expiredBefore(x *sqsfsm.Queue) int64 {
 	return s.cfg.ExpiryClock().UnixMilli() - x.Retention*1000
 }
 
 // dropExpired deletes the messages that the sweeper has not reached yet, and returns the others.
-func (s *Service) dropExpired(ctx context.Context, x *fsm.Queue, taken []messages.Received) ([]messages.Received, error) {
-	var expired []fsm.MessageHandle
+func (s *Service) dropExpired(ctx context.Context, x *sqsfsm.Queue, taken []messages.Received) ([]messages.Received, error) {
+	var expired []sqsfsm.MessageHandle
 	before := s.expiredBefore(x)
 	taken = slices.DeleteFunc(taken, func(m messages.Received) bool {
 		gone := m.Purged || m.Message.Sent < before
@@ -138,7 +138,7 @@ func (s *Service) dropExpired(ctx context.Context, x *fsm.Queue, taken []message
 	return taken, s.cfg.Messages.Drop(ctx, x.ID, expired)
 }
 
-func (s *Service) messageOut(x *fsm.Queue, m incoming, in *sdk.ReceiveMessageInput) types.Message {
+func (s *Service) messageOut(x *sqsfsm.Queue, m incoming, in *sdk.ReceiveMessageInput) types.Message {
 	attributes := slices.DeleteFunc(m.Attributes, func(a attribute) bool { return !selects(in.MessageAttributeNames, a.Name) })
 	out := types.Message{
 		MessageId: aws.String(uuid.UUID(m.Message.ID).String()), ReceiptHandle: aws.String(receiptHandle(x.ID, m.Receipt())),
@@ -164,7 +164,7 @@ func selects(names []string, name string) bool {
 	})
 }
 
-func (s *Service) systemAttributes(x *fsm.Queue, m incoming) map[string]string {
+func (s *Service) systemAttributes(x *sqsfsm.Queue, m incoming) map[string]string {
 	all := map[string]string{
 		"SenderId": m.Sender, "SentTimestamp": decimal(m.Message.Sent), traceHeader: m.Trace,
 		"ApproximateReceiveCount":          decimal(m.Message.Receives),
@@ -175,7 +175,7 @@ func (s *Service) systemAttributes(x *fsm.Queue, m incoming) map[string]string {
 		all["SequenceNumber"] = sequenceNumber(m.Message.Seq)
 	}
 	if m.Source != "" {
-		all["DeadLetterQueueSourceArn"] = fsm.QueueARN(s.cfg.Region, x.Account, m.Source)
+		all["DeadLetterQueueSourceArn"] = sqsfsm.QueueARN(s.cfg.Region, x.Account, m.Source)
 	}
 	return all
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"io"
 	"net/http/httptest"
 	"strings"
 	"sync"
@@ -30,7 +29,9 @@ import (
 	"hive/service/cloudwatch/points"
 	"hive/service/iam/actions"
 	"hive/service/kms/keystore"
+	"hive/service/servicetest"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 // rig permits everything. Package node tests permissions and KMS keys.
@@ -41,28 +42,11 @@ type rig struct {
 	service  *Service
 	sweeper  *sweeper
 	index    *indextest.Index
-	blobs    blobs
+	blobs    servicetest.Blobs
 	metrics  map[string]float64 // the latest of each name
 
 	passed, doubted atomic.Int64 // ms; the expiry clock lags by doubted
 	lowOnSpace      atomic.Bool
-}
-
-type blobs struct{ sync.Map }
-
-func (b *blobs) Write(_ context.Context, _ string, r io.Reader, size int64) (fsm.BlobRef, []fsm.Owed, error) {
-	ref := fsm.BlobRef{ID: fsm.BlobID([]byte(rand.Text())), Size: size}
-	data, err := io.ReadAll(r)
-	b.Store(ref.ID, data)
-	return ref, nil, err
-}
-
-func (b *blobs) Read(_ context.Context, ref fsm.BlobRef, _, _ int64) (io.ReadCloser, error) {
-	stored, _ := b.Load(ref.ID)
-	if data, ok := stored.([]byte); ok {
-		return io.NopCloser(bytes.NewReader(data)), nil
-	}
-	return nil, errors.New("the blob is lost")
 }
 
 func newRig(t *testing.T) *rig {
@@ -82,7 +66,7 @@ func newRigAt(t *testing.T, router func(*indextest.Index) *index.Router) *rig {
 	env.Keys = keystore.New(keystore.Config{Group: r.Group, Sealer: box, Clock: env.Clock, Rand: rand.Reader})
 	store := messages.New(messages.Config{
 		Control: r.Group, Keys: env.Keys, Router: router(r.index), Blobs: &r.blobs, Clock: env.Clock, Rand: rand.Reader, Log: env.Log,
-		LowOnSpace: func([]fsm.NodeID) bool { return r.lowOnSpace.Load() },
+		Room: func([]fsm.NodeID) (int64, bool) { return 16 << 20, r.lowOnSpace.Load() }, Charge: servicetest.NoQuota,
 	})
 	var watching sync.WaitGroup
 	watching.Go(func() { r.NoError(store.Watcher().Run(t.Context())) })
@@ -103,7 +87,7 @@ func newRigAt(t *testing.T, router func(*indextest.Index) *index.Router) *rig {
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
 		Services: []awsd.Service{{
 			API: sqsapi.API(), Handlers: sqsapi.Bind(r.service),
-			Access: actions.New(ec2test.Region, r.Group.View).Access("sqs"),
+			Access: actions.New(ec2test.Region, r.Group.View, permissions).Access("sqs"),
 		}},
 	})))
 	t.Cleanup(server.Close)
@@ -165,7 +149,7 @@ func (r *rig) create(name string, attributes ...string) testQueue {
 	return testQueue{r, name, out.QueueUrl}
 }
 
-func (q testQueue) record() *fsm.Queue {
+func (q testQueue) record() *sqsfsm.Queue {
 	x, err := q.service.byName(fsm.AccountID(ec2test.Alice.Account), q.name)
 	q.NoError(err)
 	return x

@@ -18,13 +18,14 @@ import (
 	"hive/awsd/protocol"
 	"hive/fsm"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 // outgoing is a valid message of a request.
 type outgoing struct {
 	content
 	delay  int64 // seconds
-	handle fsm.MessageHandle
+	handle sqsfsm.MessageHandle
 }
 
 // SendMessage adds a message to a queue.
@@ -111,7 +112,7 @@ func (m *outgoing) result(id *string) types.SendMessageBatchResultEntry {
 // sequenceNumber has 20 digits like AWS's, so it sorts as text too.
 func sequenceNumber(seq uint64) string { return strconv.FormatUint(1e19+seq, 10) }
 
-func readEntry(x *fsm.Queue, in *types.SendMessageBatchRequestEntry) (m *outgoing, refusal *protocol.Error) {
+func readEntry(x *sqsfsm.Queue, in *types.SendMessageBatchRequestEntry) (m *outgoing, refusal *protocol.Error) {
 	m = &outgoing{content: content{Body: *in.MessageBody}}
 	if m.Attributes, refusal = readAttributes(in.MessageAttributes); refusal != nil {
 		return nil, refusal
@@ -168,7 +169,7 @@ func checkPrintable(parameter string, value *string) *protocol.Error {
 }
 
 // readOrder sets the message's group and deduplication ID.
-func (m *outgoing) readOrder(x *fsm.Queue, in *types.SendMessageBatchRequestEntry) *protocol.Error {
+func (m *outgoing) readOrder(x *sqsfsm.Queue, in *types.SendMessageBatchRequestEntry) *protocol.Error {
 	m.Group, m.Deduplication = aws.ToString(in.MessageGroupId), aws.ToString(in.MessageDeduplicationId)
 	switch {
 	case !x.FIFO() && in.MessageDeduplicationId != nil:
@@ -196,17 +197,14 @@ const (
 )
 
 // send stores messages and sets their handles.
-func (s *Service) send(ctx context.Context, c *principal.Caller, x *fsm.Queue, all []*outgoing) error {
+func (s *Service) send(ctx context.Context, c *principal.Caller, x *sqsfsm.Queue, all []*outgoing) error {
 	ctx, cancel := context.WithTimeout(ctx, operation.Deadline)
 	defer cancel()
 	master, err := s.permitKey(ctx, c, x, x.KeyName, "GenerateDataKey", "Decrypt")
 	if err != nil {
 		return err
 	}
-	batch, err := s.newBatch(x)
-	if err != nil {
-		return err
-	}
+	batch := messages.Batch{Owned: owned(x), Relayed: c.Delivery != nil && c.Delivery.Name == principal.TopicService}
 	for _, m := range all {
 		m.Sender = c.UserID
 		if m.handle.ID, err = s.newMessageID(); err != nil {
@@ -233,25 +231,16 @@ func (s *Service) send(ctx context.Context, c *principal.Caller, x *fsm.Queue, a
 	return translate(err)
 }
 
-func (s *Service) newBatch(x *fsm.Queue) (messages.Batch, error) {
-	batch := messages.Batch{Queue: x.ID}
-	err := s.cfg.Control.View(func(v *fsm.View) error {
-		batch.LimitMiB = fsm.QuotaOf(v, x.Account, fsm.QuotaQueueMiB)
-		return nil
-	})
-	return batch, err
-}
-
-func (s *Service) newMessageID() (fsm.MessageID, error) {
+func (s *Service) newMessageID() (sqsfsm.MessageID, error) {
 	id, err := uuid.NewRandomFromReader(s.cfg.Rand)
 	if err != nil {
-		return fsm.MessageID{}, fmt.Errorf("generate a message ID: %w", err)
+		return sqsfsm.MessageID{}, fmt.Errorf("generate a message ID: %w", err)
 	}
-	return fsm.MessageID(id), nil
+	return sqsfsm.MessageID(id), nil
 }
 
 // newMessage returns the record of a message, encrypted under master as far as the queue's settings say.
-func (s *Service) newMessage(x *fsm.Queue, master *fsm.CustomerKey, m *outgoing) (stored fsm.NewMessage, err error) {
+func (s *Service) newMessage(x *sqsfsm.Queue, master *fsm.CustomerKey, m *outgoing) (stored sqsfsm.NewMessage, err error) {
 	stored.ID, stored.Sent = m.handle.ID, s.now()
 	if m.delay > 0 {
 		stored.Visible = stored.Sent + m.delay*1000

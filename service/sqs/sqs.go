@@ -16,6 +16,7 @@ import (
 	"hive/service"
 	"hive/service/cloudwatch/points"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 // Config has the dependencies of a Service.
@@ -40,13 +41,24 @@ func New(cfg Config) *Service {
 	return &Service{cfg: cfg, steps: operation.NewSteps(cfg.Control, sqsapi.API().Service, refusals)}
 }
 
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: sqsapi.API(), Handlers: sqsapi.Bind(s), State: sqsfsm.Module, Permissions: permissions,
+		Tags: service.TagSources{"sqs": s}, Controllers: s.Controllers(),
+		Growth: service.NoGrowth("ReceiveMessage", "ChangeMessageVisibility", "SendMessage"), // the store limits backlogs
+	}
+}
+
 // Controllers returns the service's background work.
 func (s *Service) Controllers() []reconcile.Loop {
 	return []reconcile.Loop{s.sweeper(), s.mover()}
 }
 
 var refusals = operation.Refusals{
-	operation.On(fsm.ErrLimit, fsm.QuotaQueueMiB, protocol.Errorf(http.StatusForbidden, "OverLimit",
+	operation.On(fsm.ErrLimit, fsm.QuotaS3Bytes, protocol.Errorf(http.StatusForbidden, "OverLimit",
+		"The account has reached its storage quota NAME of LIMIT. Delete data, or ask your operator for an increase.")),
+	operation.On(fsm.ErrLimit, sqsfsm.QuotaQueueMiB, protocol.Errorf(http.StatusForbidden, "OverLimit",
 		"The queue has reached its quota NAME of LIMIT. Delete messages, or ask your operator for an increase.")),
 	operation.On(fsm.ErrLimit, "", protocol.Errorf(http.StatusForbidden, "OverLimit",
 		"The account has reached its quota NAME of LIMIT. Delete queues, or ask your operator for an increase.")),
@@ -67,7 +79,7 @@ func translate(err error) error {
 			"The cluster is low on disk space. Try again when consumers have deleted messages, or ask your operator to add capacity.")
 	case errors.Is(err, messages.ErrTooManyInFlight):
 		return protocol.Errorf(http.StatusForbidden, "OverLimit",
-			"The queue has %d messages in flight. Delete messages before you receive more.", fsm.MaxInFlight)
+			"The queue has %d messages in flight. Delete messages before you receive more.", sqsfsm.MaxInFlight)
 	}
 	return refusals.Translate(operation.Unanswered(err, protocol.InDoubt()))
 }
@@ -93,7 +105,9 @@ var errNoQueue = bad("AWS.SimpleQueueService.NonExistentQueue", "The specified q
 
 func (s *Service) now() int64 { return s.cfg.Clock().UnixMilli() }
 
-func (s *Service) arn(x *fsm.Queue) string { return fsm.QueueARN(s.cfg.Region, x.Account, x.Name) }
+func (s *Service) arn(x *sqsfsm.Queue) string {
+	return sqsfsm.QueueARN(s.cfg.Region, x.Account, x.Name)
+}
 
 // urlOf returns a queue's URL at the endpoint that the caller uses, because some SDKs send their requests to that URL.
 func urlOf(c *principal.Caller, name string) string {
@@ -105,17 +119,17 @@ func urlOf(c *principal.Caller, name string) string {
 }
 
 // find returns the caller's queue with a URL.
-func find(v *fsm.View, c *principal.Caller, url string) (fsm.Queue, error) {
-	account, name := fsm.ParseQueueURL(url, fsm.AccountID(c.Account))
-	if x, ok := fsm.Queues.Get(v, fsm.QueueKey(account, name)); ok && string(account) == c.Account {
+func find(v *fsm.View, c *principal.Caller, url string) (sqsfsm.Queue, error) {
+	account, name := sqsfsm.ParseQueueURL(url, fsm.AccountID(c.Account))
+	if x, ok := sqsfsm.Queues.Get(v, sqsfsm.QueueKey(account, name)); ok && string(account) == c.Account {
 		return x, nil
 	}
-	return fsm.Queue{}, errNoQueue
+	return sqsfsm.Queue{}, errNoQueue
 }
 
 // queue is find without asking the leader. Like the caller's policies, the record is current when the request has been
 // authenticated, because a change of it is acknowledged only after every serving node has applied it.
-func (s *Service) queue(c *principal.Caller, url string) (x fsm.Queue, err error) {
+func (s *Service) queue(c *principal.Caller, url string) (x sqsfsm.Queue, err error) {
 	err = s.cfg.Control.View(func(v *fsm.View) error {
 		x, err = find(v, c, url)
 		return err
@@ -125,7 +139,7 @@ func (s *Service) queue(c *principal.Caller, url string) (x fsm.Queue, err error
 
 // update changes the caller's queue with a URL.
 func (s *Service) update(
-	ctx context.Context, c *principal.Caller, url string, change func(*fsm.View, *fsm.Queue) error,
+	ctx context.Context, c *principal.Caller, url string, change func(*fsm.View, *sqsfsm.Queue) error,
 ) error {
 	return s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := find(d.View(), c, url)
@@ -135,7 +149,7 @@ func (s *Service) update(
 		if err := change(d.View(), &x); err != nil {
 			return err
 		}
-		fsm.Queues.Save(d, x.Key(), x)
+		sqsfsm.Queues.Save(d, x.Key(), x)
 		return nil
 	})
 }

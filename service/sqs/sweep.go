@@ -10,6 +10,7 @@ import (
 	"hive/internal/supervise"
 	"hive/service/cloudwatch/points"
 	"hive/service/sqs/messages"
+	"hive/service/sqs/sqsfsm"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 // sweeper publishes the metrics of all queues, and deletes messages that have expired or lost their queue.
 type sweeper struct {
 	*Service
-	last map[fsm.QueueID]fsm.Backlog // at the last pass; nil if this node has not led it
+	last map[sqsfsm.QueueID]sqsfsm.Backlog // at the last pass; nil if this node has not led it
 	// unused is open while no queue has existed since a pass that found nothing.
 	unused <-chan struct{}
 }
@@ -44,12 +45,12 @@ func (w *sweeper) pass(ctx context.Context) error {
 			return nil
 		}
 	}
-	changed := w.cfg.Control.Changed(fsm.Queues)
+	changed := w.cfg.Control.Changed(sqsfsm.Queues)
 	// The survey comes first. A queue is created before its first message, so one without a record has been deleted.
-	all, failed := w.cfg.Messages.Survey(ctx, fsm.QueuePrefix+"-")
-	queues := map[fsm.QueueID]*fsm.Queue{}
+	all, failed := w.cfg.Messages.Survey(ctx, sqsfsm.QueuePrefix+"-")
+	queues := map[sqsfsm.QueueID]*sqsfsm.Queue{}
 	err := w.steps.Read(ctx, func(v *fsm.View) error {
-		for _, x := range fsm.Queues.Scan(v, "") {
+		for _, x := range sqsfsm.Queues.Scan(v, "") {
 			queues[x.ID] = &x
 		}
 		return nil
@@ -63,7 +64,7 @@ func (w *sweeper) pass(ctx context.Context) error {
 	return errors.Join(failed, w.publish(ctx, all, queues, failed == nil), w.expire(ctx, all, queues))
 }
 
-func (w *sweeper) expire(ctx context.Context, all []messages.Stats, queues map[fsm.QueueID]*fsm.Queue) error {
+func (w *sweeper) expire(ctx context.Context, all []messages.Stats, queues map[sqsfsm.QueueID]*sqsfsm.Queue) error {
 	ctx, cancel := context.WithTimeout(ctx, sweepFor)
 	defer cancel()
 	work := supervise.NewGroup()
@@ -85,11 +86,11 @@ func (w *sweeper) expire(ctx context.Context, all []messages.Stats, queues map[f
 }
 
 // publish stores the metrics of the last minute. complete says that all has every queue with messages.
-func (w *sweeper) publish(ctx context.Context, all []messages.Stats, queues map[fsm.QueueID]*fsm.Queue, complete bool) error {
+func (w *sweeper) publish(ctx context.Context, all []messages.Stats, queues map[sqsfsm.QueueID]*sqsfsm.Queue, complete bool) error {
 	var out []points.Point
 	now, last := w.cfg.Clock(), w.last
 	if w.last = nil; complete {
-		w.last = map[fsm.QueueID]fsm.Backlog{}
+		w.last = map[sqsfsm.QueueID]sqsfsm.Backlog{}
 	}
 	for _, stats := range all {
 		x := queues[stats.Queue]
@@ -119,7 +120,7 @@ func (w *sweeper) publish(ctx context.Context, all []messages.Stats, queues map[
 	return nil
 }
 
-func pointOf(x *fsm.Queue, at time.Time, name, unit string, value int64) points.Point {
+func pointOf(x *sqsfsm.Queue, at time.Time, name, unit string, value int64) points.Point {
 	return points.Point{
 		Series: points.Series{
 			Account: string(x.Account), Namespace: "AWS/SQS", Name: name,

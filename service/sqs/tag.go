@@ -9,6 +9,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/sqs/sqsfsm"
 )
 
 func adding(tags map[string]string) operation.TagChange {
@@ -19,7 +20,7 @@ func (s *Service) retag(ctx context.Context, c *principal.Caller, url string, ch
 	if len(change.Add)+len(change.Remove) == 0 {
 		return invalid("Tag keys must be between 1 and 128 characters in length.")
 	}
-	return s.update(ctx, c, url, func(_ *fsm.View, x *fsm.Queue) (err error) {
+	return s.update(ctx, c, url, func(_ *fsm.View, x *sqsfsm.Queue) (err error) {
 		x.Tags, err = s.steps.Retag(x.Tags, change)
 		return err
 	})
@@ -55,14 +56,14 @@ func (s *Service) ListQueueTags(
 	return out, err
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
-	for _, x := range fsm.Queues.Scan(v, fsm.QueueKey(owner, "")) {
+	for _, x := range sqsfsm.Queues.Scan(v, sqsfsm.QueueKey(owner, "")) {
 		visit(s.arn(&x), x.Tags)
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
 	name, ok := s.nameIn(c, arn)
 	if !ok {
@@ -73,6 +74,6 @@ func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, ch
 
 // nameIn returns the name in the ARN of a queue of the caller. It can stand for the queue's URL.
 func (s *Service) nameIn(c *principal.Caller, arn string) (string, bool) {
-	name, ok := strings.CutPrefix(arn, fsm.QueueARN(s.cfg.Region, fsm.AccountID(c.Account), ""))
+	name, ok := strings.CutPrefix(arn, sqsfsm.QueueARN(s.cfg.Region, fsm.AccountID(c.Account), ""))
 	return name, ok && queueName.MatchString(name)
 }

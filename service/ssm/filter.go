@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ssm/types"
 
 	"hive/fsm"
+	"hive/service/ssm/ssmfsm"
 )
 
 // Options of filters, and the key with options of its own. Source: ParameterStringFilter in the Systems Manager API Reference.
@@ -24,7 +25,7 @@ const (
 
 // filterKeys has the values that a parameter has for each key, besides tags.
 var filterKeys = map[string]func(found) []string{
-	"Name":     func(x found) []string { return []string{fsm.ARNName(x.Name), strings.TrimPrefix(x.Name, "/")} },
+	"Name":     func(x found) []string { return []string{ssmfsm.ARNName(x.Name), strings.TrimPrefix(x.Name, "/")} },
 	"Type":     func(x found) []string { return []string{x.version.Type} },
 	"KeyId":    func(x found) []string { return []string{aws.ToString(keyOf(x.version))} },
 	"Tier":     func(x found) []string { return []string{x.version.Tier} },
@@ -95,15 +96,15 @@ func valuesOf(x found, key string) []string {
 }
 
 // listedVersion returns the version that a filter on labels selects, and otherwise the newest.
-func listedVersion(v *fsm.View, x fsm.Parameter, filters []types.ParameterStringFilter) fsm.ParameterVersion {
+func listedVersion(v *fsm.View, x ssmfsm.Parameter, filters []types.ParameterStringFilter) ssmfsm.ParameterVersion {
 	if slices.ContainsFunc(filters, func(f types.ParameterStringFilter) bool { return *f.Key == "Label" }) {
-		for _, version := range slices.Backward(fsm.VersionsOfParameter(v, x.ID)) {
+		for _, version := range slices.Backward(ssmfsm.VersionsOfParameter(v, x.ID)) {
 			if matches(found{Parameter: x, version: version}, filters) {
 				return version
 			}
 		}
 	}
-	return fsm.NewestOf(v, x)
+	return ssmfsm.NewestOf(v, x)
 }
 
 // isBelow tells whether a name is below a path: directly, or on any level.

@@ -13,6 +13,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/operation"
 	"hive/fsm"
+	"hive/service/ssm/ssmfsm"
 )
 
 // GetParameter returns the value of a parameter: the newest one, or that of a version or a label.
@@ -113,7 +114,7 @@ func (s *Service) list(ctx context.Context, c *principal.Caller, filters []types
 				out = append(out, public(x))
 			}
 		} else {
-			for _, x := range fsm.Parameters.By(v, fsm.ByAccount, c.Account) {
+			for _, x := range ssmfsm.Parameters.By(v, fsm.ByAccount, c.Account) {
 				out = append(out, found{Parameter: x, version: listedVersion(v, x, filters)})
 			}
 		}
@@ -157,7 +158,7 @@ func (s *Service) described(x found) types.ParameterMetadata {
 }
 
 // keyOf returns the name of the key that encrypts a version.
-func keyOf(x fsm.ParameterVersion) *string {
+func keyOf(x ssmfsm.ParameterVersion) *string {
 	if x.Type != string(types.ParameterTypeSecureString) {
 		return nil
 	}
@@ -168,7 +169,7 @@ func keyOf(x fsm.ParameterVersion) *string {
 func (s *Service) GetParameterHistory(ctx context.Context, c *principal.Caller, in *sdk.GetParameterHistoryInput) (*sdk.GetParameterHistoryOutput, error) {
 	var (
 		x    found
-		rows []fsm.ParameterVersion
+		rows []ssmfsm.ParameterVersion
 	)
 	name, err := s.wholeName(c, *in.Name)
 	if err != nil {
@@ -176,8 +177,8 @@ func (s *Service) GetParameterHistory(ctx context.Context, c *principal.Caller, 
 	}
 	err = s.steps.Read(ctx, func(v *fsm.View) (err error) {
 		if x, err = s.find(v, c, name); err == nil {
-			if rows = fsm.VersionsOfParameter(v, x.ID); x.Account == "" {
-				rows = []fsm.ParameterVersion{x.version}
+			if rows = ssmfsm.VersionsOfParameter(v, x.ID); x.Account == "" {
+				rows = []ssmfsm.ParameterVersion{x.version}
 			}
 		}
 		return err
@@ -185,7 +186,7 @@ func (s *Service) GetParameterHistory(ctx context.Context, c *principal.Caller, 
 	if err != nil {
 		return nil, err
 	}
-	rows, next, err := page(s, rows, aws.ToInt32(in.MaxResults), pageListed, in.NextToken, func(x fsm.ParameterVersion) string { return x.Key() })
+	rows, next, err := page(s, rows, aws.ToInt32(in.MaxResults), pageListed, in.NextToken, func(x ssmfsm.ParameterVersion) string { return x.Key() })
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/service/ssm/ssmfsm"
 )
 
 // maxLabels is how many labels a version can have.
@@ -44,9 +45,9 @@ func (s *Service) LabelParameterVersion(ctx context.Context, c *principal.Caller
 	})
 }
 
-func moveLabels(d *fsm.Draft, x fsm.Parameter, to int64, labels []string) error {
+func moveLabels(d *fsm.Draft, x ssmfsm.Parameter, to int64, labels []string) error {
 	exists := false
-	for _, version := range fsm.VersionsOfParameter(d.View(), x.ID) {
+	for _, version := range ssmfsm.VersionsOfParameter(d.View(), x.ID) {
 		now := slices.DeleteFunc(slices.Clone(version.Labels), func(l string) bool { return slices.Contains(labels, l) })
 		if version.Number == to {
 			exists, now = true, append(now, labels...)
@@ -56,7 +57,7 @@ func moveLabels(d *fsm.Draft, x fsm.Parameter, to int64, labels []string) error 
 		}
 		if !slices.Equal(now, version.Labels) {
 			version.Labels = now
-			fsm.ParameterVersions.Save(d, version.Key(), version)
+			ssmfsm.ParameterVersions.Save(d, version.Key(), version)
 		}
 	}
 	if !exists {
@@ -78,11 +79,11 @@ func (s *Service) UnlabelParameterVersion(ctx context.Context, c *principal.Call
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(fsm.VersionsOfParameter(d.View(), x.ID), func(v fsm.ParameterVersion) bool { return v.Number == *in.ParameterVersion })
+		i := slices.IndexFunc(ssmfsm.VersionsOfParameter(d.View(), x.ID), func(v ssmfsm.ParameterVersion) bool { return v.Number == *in.ParameterVersion })
 		if i < 0 {
 			return noVersion(*in.ParameterVersion, x.Name)
 		}
-		version := fsm.VersionsOfParameter(d.View(), x.ID)[i]
+		version := ssmfsm.VersionsOfParameter(d.View(), x.ID)[i]
 		for _, label := range in.Labels {
 			if at := slices.Index(version.Labels, label); at >= 0 {
 				version.Labels = slices.Delete(version.Labels, at, at+1)
@@ -92,7 +93,7 @@ func (s *Service) UnlabelParameterVersion(ctx context.Context, c *principal.Call
 			}
 		}
 		if len(out.RemovedLabels) > 0 {
-			fsm.ParameterVersions.Save(d, version.Key(), version)
+			ssmfsm.ParameterVersions.Save(d, version.Key(), version)
 		}
 		return nil
 	})

@@ -3,9 +3,11 @@ package ssm
 import (
 	"cmp"
 	"context"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -14,6 +16,8 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/internal/budget"
+	"hive/service/ssm/ssmfsm"
 )
 
 // Limits of parameters. Source: PutParameter in the Systems Manager API Reference, and "Managing parameter tiers" in the User Guide.
@@ -68,18 +72,21 @@ func (s *Service) PutParameter(ctx context.Context, c *principal.Caller, in *sdk
 	if err != nil {
 		return nil, err
 	}
-	var made fsm.ParameterVersion
+	var made ssmfsm.ParameterVersion
 	err = s.changeWithKey(ctx, c, func(d *fsm.Draft, allowed keyUse) error {
-		key := fsm.ParameterKey(account(c), name)
-		x, exists := fsm.Parameters.Read(d, key)
-		old := fsm.ParameterVersion{}
+		key := ssmfsm.ParameterKey(account(c), name)
+		x, exists := ssmfsm.Parameters.Read(d, key)
+		old := ssmfsm.ParameterVersion{}
 		if exists {
-			old = fsm.NewestOf(d.View(), x)
+			old = ssmfsm.NewestOf(d.View(), x)
 		} else {
-			x = fsm.Parameter{ID: id, Account: account(c), Name: name, Tags: tags}
+			x = ssmfsm.Parameter{ID: id, Account: account(c), Name: name, Tags: tags}
 		}
 		var err error
 		if made, err = nextVersion(d.View(), c, in, old, exists); err != nil {
+			return err
+		}
+		if err := s.checkPattern(ctx, made.AllowedPattern, *in.Value, made.AllowedPattern == old.AllowedPattern); err != nil {
 			return err
 		}
 		x.Version++
@@ -94,8 +101,8 @@ func (s *Service) PutParameter(ctx context.Context, c *principal.Caller, in *sdk
 		if err := forgetOldest(d, x); err != nil {
 			return err
 		}
-		fsm.Parameters.Save(d, key, x)
-		fsm.ParameterVersions.Save(d, made.Key(), made)
+		ssmfsm.Parameters.Save(d, key, x)
+		ssmfsm.ParameterVersions.Save(d, made.Key(), made)
 		return nil
 	})
 	if err != nil {
@@ -126,23 +133,38 @@ func checkPut(name string, in *sdk.PutParameterInput) error {
 	return nil
 }
 
-func checkPattern(pattern, value string) error {
+// matchFor bounds the time of an AllowedPattern, during which a view of the state is open.
+const matchFor = time.Second
+
+// checkPattern tests a value. stored says that the parameter has the pattern already, which may be older than the limit.
+func (s *Service) checkPattern(ctx context.Context, pattern, value string, stored bool) error {
 	if pattern == "" {
 		return nil
 	}
-	form, err := regexp.Compile(`^(?:` + pattern + `)$`)
-	if err != nil {
+	form, err := budget.ParseRegexp(`^(?:` + pattern + `)$`)
+	switch {
+	case err != nil:
 		return bad("InvalidAllowedPatternException", "The allowed pattern %s is not a valid regular expression.", pattern)
+	case form.Size > budget.MaxRegexpSize && !stored:
+		return errCostlyPattern
 	}
-	if !form.MatchString(value) {
+	err = s.cores.Run(ctx, matchFor, func(m *budget.Meter) error {
+		if form.Match(m, value) {
+			return nil
+		}
 		return bad("ParameterPatternMismatchException", "Parameter value can't be validated against allowedPattern: %s.", pattern)
+	})
+	if errors.Is(err, budget.ErrExceeded) {
+		return errCostlyPattern
 	}
-	return nil
+	return err
 }
 
+var errCostlyPattern = bad("InvalidAllowedPatternException", "The allowed pattern is too complex. Use smaller repetition counts.")
+
 // nextVersion returns the version that a request makes, without its value. What the request does not say stays as it was.
-func nextVersion(v *fsm.View, c *principal.Caller, in *sdk.PutParameterInput, old fsm.ParameterVersion, exists bool) (fsm.ParameterVersion, error) {
-	next := fsm.ParameterVersion{
+func nextVersion(v *fsm.View, c *principal.Caller, in *sdk.PutParameterInput, old ssmfsm.ParameterVersion, exists bool) (ssmfsm.ParameterVersion, error) {
+	next := ssmfsm.ParameterVersion{
 		Type: string(in.Type), Description: aws.ToString(in.Description), AllowedPattern: aws.ToString(in.AllowedPattern), Tier: string(types.ParameterTierStandard),
 		DataType: aws.ToString(in.DataType),
 	}
@@ -175,14 +197,11 @@ func nextVersion(v *fsm.View, c *principal.Caller, in *sdk.PutParameterInput, ol
 		return next, invalid("Standard tier parameters support a maximum parameter value of %d characters. "+
 			"To create a larger parameter value, upgrade the parameter to use the advanced-parameter tier.", maxStandard)
 	}
-	if err := checkPattern(next.AllowedPattern, *in.Value); err != nil {
-		return next, err
-	}
 	return next, checkDataType(v, c, next, *in.Value)
 }
 
 // checkDataType refuses a value that is not of its data type. A parameter of the type aws:ec2:image names an image that the account may launch.
-func checkDataType(v *fsm.View, c *principal.Caller, x fsm.ParameterVersion, value string) error {
+func checkDataType(v *fsm.View, c *principal.Caller, x ssmfsm.ParameterVersion, value string) error {
 	switch x.DataType {
 	case dataTypeText:
 		return nil
@@ -203,15 +222,15 @@ func checkDataType(v *fsm.View, c *principal.Caller, x fsm.ParameterVersion, val
 }
 
 // forgetOldest removes the oldest version when a parameter has as many as it can have. A version with a label stays, as in AWS.
-func forgetOldest(d *fsm.Draft, x fsm.Parameter) error {
-	versions := fsm.VersionsOfParameter(d.View(), x.ID)
+func forgetOldest(d *fsm.Draft, x ssmfsm.Parameter) error {
+	versions := ssmfsm.VersionsOfParameter(d.View(), x.ID)
 	if len(versions) < maxVersions {
 		return nil
 	}
 	if oldest := versions[0]; len(oldest.Labels) > 0 {
 		return bad("ParameterMaxVersionLimitExceeded", "The parameter has %d versions, and the oldest, %d, has a label: move the label to another version.", maxVersions, oldest.Number)
 	}
-	fsm.ParameterVersions.Remove(d, versions[0].Key())
+	ssmfsm.ParameterVersions.Remove(d, versions[0].Key())
 	return nil
 }
 
@@ -220,7 +239,7 @@ func (s *Service) DeleteParameter(ctx context.Context, c *principal.Caller, in *
 	return &sdk.DeleteParameterOutput{}, s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x, err := s.own(d, c, *in.Name)
 		if err == nil {
-			fsm.Parameters.Remove(d, fsm.ParameterKey(x.Account, x.Name))
+			ssmfsm.Parameters.Remove(d, ssmfsm.ParameterKey(x.Account, x.Name))
 		}
 		return err
 	})
@@ -237,7 +256,7 @@ func (s *Service) DeleteParameters(ctx context.Context, c *principal.Caller, in 
 				out.InvalidParameters = append(out.InvalidParameters, name)
 				continue
 			}
-			fsm.Parameters.Remove(d, fsm.ParameterKey(x.Account, x.Name))
+			ssmfsm.Parameters.Remove(d, ssmfsm.ParameterKey(x.Account, x.Name))
 			out.DeletedParameters = append(out.DeletedParameters, x.Name)
 		}
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/service/ssm/ssmfsm"
 )
 
 func (s *Service) keyScope(owner fsm.AccountID) fsm.KeyScope {
@@ -19,17 +20,9 @@ func (s *Service) keyScope(owner fsm.AccountID) fsm.KeyScope {
 
 // keyNamed returns an enabled key of the account, or nil if the name stands for the AWS managed key.
 func (s *Service) keyNamed(v *fsm.View, owner fsm.AccountID, name string) (*fsm.CustomerKey, error) {
-	x, ok := s.keyScope(owner).Resolve(v, cmp.Or(name, defaultKey))
-	switch {
-	case !ok:
-		return nil, bad("InvalidKeyId", "The account has no KMS key %s.", name)
-	case x != nil && !x.Symmetric():
-		return nil, bad("InvalidKeyId", "The KMS key %s has the key spec %s. Use a symmetric encryption key.",
-			name, x.Spec)
-	case x != nil && x.PendingImport():
-		return nil, bad("InvalidKeyId", "The KMS key %s is pending import. Import its key material.", name)
-	case x != nil && (x.Disabled || x.Deletion != 0):
-		return nil, bad("InvalidKeyId", "The KMS key %s is disabled or pending deletion: enable it.", name)
+	x, fault := s.keyScope(owner).Usable(v, cmp.Or(name, defaultKey))
+	if fault != fsm.KeyUsable {
+		return nil, bad("InvalidKeyId", "The KMS key %s %s.", name, fault)
 	}
 	return x, nil
 }
@@ -72,7 +65,7 @@ func (s *Service) changeWithKey(ctx context.Context, c *principal.Caller, choose
 
 // seal returns the version of x with the request's value as a SecureString. The cluster's seal key also covers what a
 // customer managed key has encrypted, so rotations and backups treat all values alike.
-func (s *Service) seal(v *fsm.View, x found, in *sdk.PutParameterInput, allowed keyUse) (fsm.ParameterVersion, error) {
+func (s *Service) seal(v *fsm.View, x found, in *sdk.PutParameterInput, allowed keyUse) (ssmfsm.ParameterVersion, error) {
 	out, value := x.version, []byte(*in.Value)
 	key, err := s.keyNamed(v, x.Account, aws.ToString(in.KeyId))
 	if err != nil {

@@ -21,7 +21,9 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/budget"
 	"hive/service"
+	"hive/service/ssm/ssmfsm"
 )
 
 // Config is what a Service needs.
@@ -35,11 +37,20 @@ type Config struct {
 type Service struct {
 	cfg   Config
 	steps *operation.Steps
+	cores budget.Pool
 }
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg, operation.NewSteps(cfg.Control, ssmapi.API().Service, refusals)}
+	return &Service{cfg: cfg, steps: operation.NewSteps(cfg.Control, ssmapi.API().Service, refusals)}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{
+		API: ssmapi.API(), Handlers: ssmapi.Bind(s), State: ssmfsm.Module, Permissions: permissions,
+		Tags: service.TagSources{"ssm": s},
+	}
 }
 
 var refusals = operation.Refusals{
@@ -60,18 +71,18 @@ func invalid(format string, args ...any) *protocol.Error {
 
 func account(c *principal.Caller) fsm.AccountID { return fsm.AccountID(c.Account) }
 
-func (s *Service) newID() (fsm.ParameterID, error) {
+func (s *Service) newID() (ssmfsm.ParameterID, error) {
 	raw := make([]byte, 9)
 	if _, err := io.ReadFull(s.cfg.Rand, raw); err != nil {
 		return "", fmt.Errorf("generate an ID: %w", err)
 	}
-	return fsm.ParameterID("param-" + hex.EncodeToString(raw)[:17]), nil
+	return ssmfsm.ParameterID("param-" + hex.EncodeToString(raw)[:17]), nil
 }
 
 // found is a parameter with one of its versions.
 type found struct {
-	fsm.Parameter
-	version  fsm.ParameterVersion
+	ssmfsm.Parameter
+	version  ssmfsm.ParameterVersion
 	selector string // as the request had it: ":3"
 }
 
@@ -85,13 +96,13 @@ func notFound(name string) error {
 // foreign reports whether text is an ARN of another account or region.
 func (s *Service) foreign(c *principal.Caller, text string) bool {
 	a, ok := principal.ParseARN(strings.TrimSpace(text))
-	return fsm.ForeignParameter(account(c), text) || ok && a.Region != s.cfg.Region
+	return ssmfsm.ForeignParameter(account(c), text) || ok && a.Region != s.cfg.Region
 }
 
 // wholeName returns the name in a request that is about a whole parameter. It refuses a selector: "/app/db:password"
 // must not change /app/db.
 func (s *Service) wholeName(c *principal.Caller, text string) (string, error) {
-	name, selector := fsm.SplitParameter(text)
+	name, selector := ssmfsm.SplitParameter(text)
 	if selector != "" || strings.HasSuffix(strings.TrimSpace(text), ":") {
 		return "", invalid("Parameter name: can't contain a colon. Use slashes to build a hierarchy. " +
 			"Only GetParameter and GetParameters take a version or a label after the name.")
@@ -103,12 +114,12 @@ func (s *Service) wholeName(c *principal.Caller, text string) (string, error) {
 }
 
 // own reads a parameter of the caller for a decision.
-func (s *Service) own(d *fsm.Draft, c *principal.Caller, text string) (fsm.Parameter, error) {
+func (s *Service) own(d *fsm.Draft, c *principal.Caller, text string) (ssmfsm.Parameter, error) {
 	name, err := s.wholeName(c, text)
 	if err != nil {
-		return fsm.Parameter{}, err
+		return ssmfsm.Parameter{}, err
 	}
-	x, ok := fsm.Parameters.Read(d, fsm.ParameterKey(account(c), name))
+	x, ok := ssmfsm.Parameters.Read(d, ssmfsm.ParameterKey(account(c), name))
 	if !ok {
 		return x, notFound(name)
 	}
@@ -120,12 +131,12 @@ func (s *Service) find(v *fsm.View, c *principal.Caller, text string) (out found
 	if s.foreign(c, text) {
 		return out, notFound(text)
 	}
-	name, selector := fsm.SplitParameter(text)
+	name, selector := ssmfsm.SplitParameter(text)
 	var selected bool
 	if x, ok := fsm.ImageAliases.Get(v, name); ok { // which keeps only its newest version
 		out, selected = public(x), selector == "" || selector == strconv.FormatInt(x.Version, 10)
-	} else if out.Parameter, ok = fsm.Parameters.Get(v, fsm.ParameterKey(account(c), name)); ok {
-		out.version, selected = fsm.SelectVersion(v, out.Parameter, selector)
+	} else if out.Parameter, ok = ssmfsm.Parameters.Get(v, ssmfsm.ParameterKey(account(c), name)); ok {
+		out.version, selected = ssmfsm.SelectVersion(v, out.Parameter, selector)
 	} else {
 		return out, notFound(name)
 	}
@@ -141,14 +152,14 @@ func (s *Service) find(v *fsm.View, c *principal.Caller, text string) (out found
 
 // public returns a public parameter in the form of an account's. It has no owner.
 func public(x fsm.ImageAlias) found {
-	return found{Parameter: fsm.Parameter{Name: x.Name, Version: x.Version}, version: fsm.ParameterVersion{
+	return found{Parameter: ssmfsm.Parameter{Name: x.Name, Version: x.Version}, version: ssmfsm.ParameterVersion{
 		Number: x.Version, Type: string(types.ParameterTypeString), Value: cmp.Or(x.Value, string(x.Image)),
 		Tier: string(types.ParameterTierStandard), DataType: dataTypeText, Modified: x.Modified,
 	}}
 }
 
-func (s *Service) arn(x fsm.Parameter) *string {
-	return aws.String("arn:aws:ssm:" + s.cfg.Region + ":" + string(x.Account) + ":parameter" + fsm.ARNName(x.Name))
+func (s *Service) arn(x ssmfsm.Parameter) *string {
+	return aws.String("arn:aws:ssm:" + s.cfg.Region + ":" + string(x.Account) + ":parameter" + ssmfsm.ARNName(x.Name))
 }
 
 // value returns the value of a version. A SecureString that is not to be decrypted is answered as it is sealed.

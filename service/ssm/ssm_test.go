@@ -23,6 +23,7 @@ import (
 	"hive/ec2/ec2test"
 	"hive/fsm"
 	"hive/service/iam/actions"
+	"hive/service/ssm/ssmfsm"
 )
 
 // xorSealer turns bits around, so that a test sees what is kept in the clear.
@@ -60,7 +61,7 @@ func newRig(t *testing.T) *rig {
 	})
 	door := httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{
 		Region: ec2test.Region, Keys: ec2test.TwoUsers{}, Authorizer: ec2test.TwoUsers{},
-		Services: []awsd.Service{{API: ssmapi.API(), Handlers: ssmapi.Bind(service), Access: actions.New(ec2test.Region, r.Group.View).Access("ssm")}},
+		Services: []awsd.Service{{API: ssmapi.API(), Handlers: ssmapi.Bind(service), Access: actions.New(ec2test.Region, r.Group.View, permissions).Access("ssm")}},
 	})))
 	t.Cleanup(door.Close)
 	as := func(key string) *sdk.Client {
@@ -122,8 +123,8 @@ func TestAParameterHasVersionsAndLabels(t *testing.T) {
 		r.put("/app/db", "more", types.ParameterTypeString)
 	}
 	r.View(func(v *fsm.View) {
-		x, _ := fsm.Parameters.Get(v, fsm.ParameterKey(ec2test.AliceID, "/app/db"))
-		if n := len(fsm.VersionsOfParameter(v, x.ID)); n != maxVersions || x.Version != 112 {
+		x, _ := ssmfsm.Parameters.Get(v, ssmfsm.ParameterKey(ec2test.AliceID, "/app/db"))
+		if n := len(ssmfsm.VersionsOfParameter(v, x.ID)); n != maxVersions || x.Version != 112 {
 			t.Errorf("%d versions are kept of %d", n, x.Version)
 		}
 	})
@@ -141,7 +142,7 @@ func TestASecureStringIsSealedAtRest(t *testing.T) {
 		t.Errorf("without decryption: %+v, %v", plain, err)
 	}
 	r.View(func(v *fsm.View) {
-		for _, x := range fsm.ParameterVersions.Scan(v, "") {
+		for _, x := range ssmfsm.ParameterVersions.Scan(v, "") {
 			if x.Value != "" || bytes.Contains(x.Sealed, []byte("swordfish")) {
 				t.Errorf("in the clear: %+v", x)
 			}

@@ -13,6 +13,7 @@ import (
 	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/ssm/ssmfsm"
 )
 
 func tagIn(t types.Tag) fsm.Tag {
@@ -39,7 +40,7 @@ func (s *Service) tagged(ctx context.Context, c *principal.Caller, kind types.Re
 		if x.Tags, err = s.steps.Retag(x.Tags, change); err != nil {
 			return err
 		}
-		fsm.Parameters.Save(d, fsm.ParameterKey(x.Account, x.Name), x)
+		ssmfsm.Parameters.Save(d, ssmfsm.ParameterKey(x.Account, x.Name), x)
 		return nil
 	})
 	return asResource(err, name)
@@ -82,17 +83,17 @@ func (s *Service) ListTagsForResource(ctx context.Context, c *principal.Caller, 
 	return out, asResource(err, *in.ResourceId)
 }
 
-// ListTagged implements tagging.Source.
+// ListTagged implements service.TagSource.
 func (s *Service) ListTagged(v *fsm.View, owner fsm.AccountID, visit func(string, []fsm.Tag)) {
-	for _, x := range fsm.Parameters.By(v, fsm.ByAccount, string(owner)) {
+	for _, x := range ssmfsm.Parameters.By(v, fsm.ByAccount, string(owner)) {
 		visit(*s.arn(x), x.Tags)
 	}
 }
 
-// Retag implements tagging.Source.
+// Retag implements service.TagSource.
 func (s *Service) Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error {
-	name, _ := fsm.SplitParameter(arn)
-	if *s.arn(fsm.Parameter{Account: account(c), Name: name}) != arn {
+	name, _ := ssmfsm.SplitParameter(arn)
+	if *s.arn(ssmfsm.Parameter{Account: account(c), Name: name}) != arn {
 		return asResource(notFound(arn), arn)
 	}
 	in := &sdk.AddTagsToResourceInput{

@@ -23,28 +23,21 @@ import (
 	"hive/service"
 )
 
-// Source is a service whose resources have tags.
-type Source interface {
-	// ListTagged visits an account's resources. It may leave out those without tags.
-	ListTagged(v *fsm.View, owner fsm.AccountID, visit func(arn string, tags []fsm.Tag))
-	// Retag either adds or removes tags of a resource of the caller's account. The request was authorized for exactly
-	// this ARN, so Retag must reject any other spelling of it.
-	Retag(ctx context.Context, c *principal.Caller, arn string, change operation.TagChange) error
-}
-
-// Sources are keyed by the service in their ARNs ("s3"), or by a resource type ("s3:job"), which takes precedence.
-type Sources map[string]Source
-
 // Service implements the operations.
 type Service struct {
 	env     service.Env
 	steps   *operation.Steps
-	sources Sources
+	sources service.TagSources
 }
 
 // New returns a Service.
-func New(env service.Env, sources Sources) *Service {
+func New(env service.Env, sources service.TagSources) *Service {
 	return &Service{env, operation.NewSteps(env.Control, taggingapi.API().Service, nil), sources}
+}
+
+// Definition declares the service to the node.
+func (s *Service) Definition() service.Definition {
+	return service.Definition{API: taggingapi.API(), Handlers: taggingapi.Bind(s)}
 }
 
 // Limits of the API.

@@ -8,6 +8,7 @@
 //	# a comment
 //	let NAME = JSON                          a value for the scenarios of this file
 //	=== title of a scenario
+//	--- name of a stage                        the following steps can run on their own: see Session
 //	[WHO:] [LABEL =] SERVICE OPERATION [JSON]  a call; WHO is root by default
 //	*N [WHO:] SERVICE OPERATION [JSON]         N calls, ${i} from 1; the expectation applies to each
 //	await [WHO:] [LABEL =] SERVICE OPERATION [JSON]  a call that is repeated until it meets its expectation
@@ -141,6 +142,7 @@ func (s *Scenario) has(verb string) bool {
 // Step is one call or another verb.
 type Step struct {
 	Where   string
+	Stage   string
 	Verb    string // "call", "form", "creds", "totp", "jwt", "cert", "oidc-keys", "advance"
 	Who     string
 	Label   string

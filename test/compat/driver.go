@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path"
 	"reflect"
 	"strings"
 	"sync"
@@ -19,7 +20,7 @@ import (
 // Driver sends calls through a client library in another, long-lived process. It is safe for concurrent use, but
 // sends one call at a time.
 //
-// The process reads one JSON object per line, {endpoint, region, id, secret, token, service, op, params}. In params,
+// The process reads one JSON object per line, {endpoint, region, id, secret, token, service, package, op, params}. In params,
 // {"$blob": BASE64}, {"$time": RFC3339} and {"$file": PATH} stand for the language's bytes, time and file stream. It
 // replies with one line: {answer}, {refused: {status, code, message}}, {invalid: TEXT} if the library's own validation
 // rejects the input, or {failed: TEXT}.
@@ -133,6 +134,7 @@ func (d *Driver) send(ctx context.Context, c Call, params any) (map[string]any, 
 	line, err := json.Marshal(map[string]any{
 		"endpoint": c.Endpoint, "region": c.Region, "id": c.As.ID, "secret": c.As.Secret, "token": c.As.Token,
 		"service": clientName(c.Service), "op": c.Op, "params": params,
+		"package": path.Base(services()[c.Service].sdk.Elem().PkgPath()),
 	})
 	if err != nil {
 		return nil, err

@@ -37,6 +37,7 @@ type parser struct {
 	line       int
 	all        []Scenario
 	open       bool // a scenario has begun
+	stage      string
 	lets       map[string]any
 	inLets     map[string][]string // labels that each let refers to
 	labels     map[string]string   // labels of the current scenario and their positions
@@ -109,6 +110,9 @@ func (p *parser) next() error {
 		return nil
 	case strings.HasPrefix(line, "=== "):
 		return p.begin(strings.TrimPrefix(p.take(), "=== "))
+	case strings.HasPrefix(line, "--- "):
+		p.stage = p.take()[4:]
+		return nil
 	case strings.HasPrefix(line, "let "):
 		return p.let()
 	case !p.open:
@@ -124,7 +128,7 @@ func (p *parser) begin(title string) error {
 	if err := p.endScenario(); err != nil {
 		return err
 	}
-	p.open, p.labels = true, map[string]string{}
+	p.open, p.stage, p.labels = true, "", map[string]string{}
 	base, _, _ := strings.Cut(path.Base(p.name), ".")
 	p.all = append(p.all, Scenario{Title: title, File: base, Where: where, lets: p.lets})
 	return nil
@@ -221,7 +225,7 @@ func (p *parser) token() string {
 }
 
 func (p *parser) step() error {
-	s := Step{Where: p.where(), Who: "root"}
+	s := Step{Where: p.where(), Who: "root", Stage: p.stage}
 	t := p.token()
 	if t == "await" {
 		s.Await, t = true, p.token()

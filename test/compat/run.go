@@ -5,37 +5,19 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"regexp"
 	"strconv"
 	"time"
 )
 
-// Run runs a scenario. The error contains the step, the expected result and the actual one.
+// Run runs a scenario without stages. The error contains the step, the expected result and the actual one.
 func Run(ctx context.Context, w *World, c Client, s *Scenario) error {
-	mine, err := w.Account(ctx)
+	session, err := Begin(ctx, w, c, s)
 	if err != nil {
-		return fmt.Errorf("an account: %w", err)
+		return err
 	}
-	r := &run{world: w, client: c, scenario: s, accounts: map[string]Account{"root": mine}, scope: scope{"account": mine.ID, "region": w.Region}}
-	if w.Values != nil {
-		values, err := w.Values(mine.ID)
-		if err != nil {
-			return err
-		}
-		maps.Copy(r.scope, values)
-	}
-	for name, v := range s.lets {
-		r.scope[name] = let{v}
-	}
-	for i := range s.Steps {
-		step := &s.Steps[i]
-		if err := r.step(ctx, step); err != nil {
-			return fmt.Errorf("%s: %s %s: %w", step.Where, step.Verb, step.Op, err)
-		}
-	}
-	return nil
+	return session.Run(ctx, "")
 }
 
 // run is the state of a running scenario.

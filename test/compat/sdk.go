@@ -129,3 +129,16 @@ func refusalOf(err error) error {
 	}
 	return &Refusal{resp.HTTPStatusCode(), api.ErrorCode(), api.ErrorMessage()}
 }
+
+// Clients returns the SDK's client for each service. That of S3 uses paths for buckets.
+func Clients(cfg aws.Config) map[string]any {
+	all := map[string]any{}
+	for name, s := range services() {
+		all[name] = s.sdk.create(cfg, func(options reflect.Value) {
+			if name == "s3" {
+				options.FieldByName("UsePathStyle").SetBool(true)
+			}
+		}).Interface()
+	}
+	return all
+}

@@ -9,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -18,14 +17,14 @@ import (
 // ToRaw converts a disk image to a sparse raw file of the image's VirtualSize. It detects the format from the
 // content. It calls progress, if not nil, in order and from one goroutine, with numbers of bytes of VirtualSize. dst
 // appears, or is replaced, only when it is complete. If ctx ends or an error occurs, no partial file is left.
-func ToRaw(ctx context.Context, src, dst string, progress func(done, total int64)) error {
-	_, err := ToRawAs(ctx, src, "", dst, progress)
+func (t *Tool) ToRaw(ctx context.Context, src, dst string, progress func(done, total int64)) error {
+	_, err := t.ToRawAs(ctx, src, "", dst, progress)
 	return err
 }
 
 // ToRawAs is like ToRaw for an image of the named format, as in ProbeAs. It also returns the image's Info.
-func ToRawAs(ctx context.Context, src, format, dst string, progress func(done, total int64)) (Info, error) {
-	info, err := ProbeAs(ctx, src, format)
+func (t *Tool) ToRawAs(ctx context.Context, src, format, dst string, progress func(done, total int64)) (Info, error) {
+	info, err := t.ProbeAs(ctx, src, format)
 	if err != nil {
 		return Info{}, err
 	}
@@ -43,7 +42,7 @@ func ToRawAs(ctx context.Context, src, format, dst string, progress func(done, t
 	}
 	err = part.Close()
 	if err == nil {
-		err = convert(ctx, info, from, part.Name(), progress)
+		err = t.convert(ctx, info, from, part.Name(), progress)
 	}
 	if err == nil {
 		err = pad(part.Name(), info.VirtualSize)
@@ -61,19 +60,21 @@ func ToRawAs(ctx context.Context, src, format, dst string, progress func(done, t
 }
 
 // convert makes a raw file of an image. It kills qemu-img when ctx ends.
-func convert(ctx context.Context, info Info, from, to string, progress func(done, total int64)) error {
+func (t *Tool) convert(ctx context.Context, info Info, from, to string, progress func(done, total int64)) error {
 	options, name := source(from, info.Format, info.vbox)
-	return runConvert(ctx, info.VirtualSize, progress, append(append([]string{"-O", Raw, "-S", "4k"}, options...), "--", name, to)...)
+	return t.runConvert(ctx, info.VirtualSize, progress, []string{from, to},
+		append(append([]string{"-O", Raw, "-S", "4k"}, options...), "--", name, to)...)
 }
 
 // runConvert runs "qemu-img convert" for a disk of size bytes.
-func runConvert(ctx context.Context, size int64, progress func(done, total int64), words ...string) error {
-	path, err := exec.LookPath("qemu-img")
+func (t *Tool) runConvert(
+	ctx context.Context, size int64, progress func(done, total int64), files []string, words ...string,
+) error {
+	cmd, err := t.command(ctx, files, append([]string{"convert", "-p"}, words...)...)
 	if err != nil {
-		return ErrTool
+		return err
 	}
 	var complaints bytes.Buffer
-	cmd := exec.CommandContext(ctx, path, append([]string{"convert", "-p"}, words...)...)
 	cmd.Stderr = &complaints
 	out, err := cmd.StdoutPipe()
 	if err != nil {

@@ -24,7 +24,7 @@ var written = map[string]string{
 // FromRaw converts a raw disk to a VMDK, VHD or QCOW2 that other systems import; the format may have any name that ProbeAs
 // takes. It calls progress, if not nil, in order and from one goroutine, with numbers of bytes of the disk. dst appears, or
 // is replaced, only when it is complete. If ctx ends or an error occurs, no partial file is left.
-func FromRaw(ctx context.Context, src, format, dst string, progress func(done, total int64)) error {
+func (t *Tool) FromRaw(ctx context.Context, src, format, dst string, progress func(done, total int64)) error {
 	want, _ := formatNamed(format)
 	options, ok := written[want]
 	if !ok {
@@ -54,7 +54,9 @@ func FromRaw(ctx context.Context, src, format, dst string, progress func(done, t
 		return err
 	}
 	part := filepath.Join(dir, filepath.Base(to))
-	err = runConvert(ctx, st.Size(), progress, "-f", Raw, "-O", want, "-o", options, "--", from, part)
+	if err = os.WriteFile(part, nil, 0o644); err == nil { //nolint:gosec // as qemu-img would create it
+		err = t.runConvert(ctx, st.Size(), progress, []string{from, part}, "-f", Raw, "-O", want, "-o", options, "--", from, part)
+	}
 	if err == nil {
 		err = os.Rename(part, to)
 	}

@@ -18,10 +18,10 @@ func TestADiskIsWrittenInTheFormatsOfOtherSystems(t *testing.T) {
 	for format, driver := range map[string]string{"VMDK": VMDK, "vhd": VHD, "qcow2": QCOW2} {
 		t.Run(format, func(t *testing.T) {
 			dst, told := filepath.Join(t.TempDir(), "disk"), int64(0)
-			if err := FromRaw(t.Context(), src, format, dst, func(done, total int64) { told = done * 100 / total }); err != nil {
+			if err := new(Tool).FromRaw(t.Context(), src, format, dst, func(done, total int64) { told = done * 100 / total }); err != nil {
 				t.Fatal(err)
 			}
-			info, err := Probe(t.Context(), dst)
+			info, err := new(Tool).Probe(t.Context(), dst)
 			if err != nil || info.Format != driver || info.VirtualSize != size {
 				t.Errorf("%+v, %v", info, err)
 			}
@@ -38,7 +38,7 @@ func TestADiskIsWrittenInTheFormatsOfOtherSystems(t *testing.T) {
 // ESXi and VirtualBox refuse an appliance whose VMDK has another type.
 func TestAVMDKIsStreamOptimized(t *testing.T) {
 	src, _ := raw(t, 1<<20)
-	if err := FromRaw(t.Context(), src, "vmdk", src+".vmdk", nil); err != nil {
+	if err := new(Tool).FromRaw(t.Context(), src, "vmdk", src+".vmdk", nil); err != nil {
 		t.Fatal(err)
 	}
 	file, err := os.ReadFile(src + ".vmdk")
@@ -73,7 +73,7 @@ func TestWhatCannotBeWrittenLeavesNothing(t *testing.T) {
 		{t.Context(), src, "vdi", ErrFormat}, {t.Context(), src, "ova", ErrFormat}, {t.Context(), odd, "vmdk", ErrSize},
 		{t.Context(), large, "vhd", ErrSize}, {cancelled, src, "vmdk", context.Canceled}, {t.Context(), src + "x", "vmdk", os.ErrNotExist},
 	} {
-		if err := FromRaw(c.ctx, c.src, c.format, src+".out", nil); !errors.Is(err, c.want) {
+		if err := new(Tool).FromRaw(c.ctx, c.src, c.format, src+".out", nil); !errors.Is(err, c.want) {
 			t.Errorf("%s as %s: %v", c.src, c.format, err)
 		}
 	}

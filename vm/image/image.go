@@ -92,11 +92,11 @@ func Detect(file string) (string, error) {
 
 // Probe returns the Info of a file and detects the format from the content. A file without a known signature is raw,
 // unless it looks compressed or like an archive.
-func Probe(ctx context.Context, file string) (Info, error) { return ProbeAs(ctx, file, "") }
+func (t *Tool) Probe(ctx context.Context, file string) (Info, error) { return t.ProbeAs(ctx, file, "") }
 
 // ProbeAs returns the Info of a file that must have the named format: raw, qcow2, vmdk, vhd, vhdx or vdi, in any
 // case. An empty format means that the content decides. Any file that is not empty is accepted as raw.
-func ProbeAs(ctx context.Context, file, format string) (Info, error) {
+func (t *Tool) ProbeAs(ctx context.Context, file, format string) (Info, error) {
 	file, err := absolute(file)
 	if err != nil {
 		return Info{}, err
@@ -128,7 +128,7 @@ func ProbeAs(ctx context.Context, file, format string) (Info, error) {
 	if err := head.alone(found); err != nil {
 		return Info{}, err
 	}
-	return info(ctx, file, found, found == VHD && head.creator() == "vbox")
+	return t.info(ctx, file, found, found == VHD && head.creator() == "vbox")
 }
 
 func checkSize(size int64) error {
@@ -139,11 +139,11 @@ func checkSize(size int64) error {
 }
 
 // info runs qemu-img info on an image whose header has passed the checks.
-func info(ctx context.Context, file, format string, vbox bool) (Info, error) {
+func (t *Tool) info(ctx context.Context, file, format string, vbox bool) (Info, error) {
 	ctx, cancel := context.WithTimeout(ctx, infoTime)
 	defer cancel()
 	options, name := source(file, format, vbox)
-	out, err := run(ctx, append(append([]string{"info", "--output=json"}, options...), "--", name)...)
+	out, err := t.run(ctx, file, append(append([]string{"info", "--output=json"}, options...), "--", name)...)
 	if err != nil {
 		return Info{}, err
 	}
@@ -175,13 +175,12 @@ func info(ctx context.Context, file, format string, vbox bool) (Info, error) {
 }
 
 // run runs qemu-img. File names must be absolute, so that it cannot take them for options or URLs.
-func run(ctx context.Context, words ...string) ([]byte, error) {
-	path, err := exec.LookPath("qemu-img")
+func (t *Tool) run(ctx context.Context, file string, words ...string) ([]byte, error) {
+	cmd, err := t.command(ctx, []string{file}, words...)
 	if err != nil {
-		return nil, ErrTool
+		return nil, err
 	}
 	var out, complaints bytes.Buffer
-	cmd := exec.CommandContext(ctx, path, words...)
 	cmd.Stdout, cmd.Stderr = &out, &complaints
 	if err := cmd.Run(); err != nil {
 		return nil, failure(ctx, err, complaints.String())

@@ -35,13 +35,13 @@ func TestEveryFormatBecomesTheSameRawDisk(t *testing.T) {
 				words = append(words, "-o", c.options)
 			}
 			qemuImg(t, append(words, src, image)...)
-			info, err := Probe(t.Context(), image)
+			info, err := new(Tool).Probe(t.Context(), image)
 			if err != nil || info.Format != c.want {
 				t.Fatalf("%+v, %v", info, err)
 			}
 			var told []int64
 			dst := image + ".raw"
-			err = ToRaw(t.Context(), image, dst, func(done, total int64) {
+			err = new(Tool).ToRaw(t.Context(), image, dst, func(done, total int64) {
 				if total != info.VirtualSize {
 					t.Errorf("total is %d, not %d", total, info.VirtualSize)
 				}
@@ -93,7 +93,7 @@ func TestTheEndOfADiskOfVirtualBoxIsKept(t *testing.T) {
 		if err := os.WriteFile(image, file, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := ToRaw(t.Context(), image, image+".raw", nil); err != nil {
+		if err := new(Tool).ToRaw(t.Context(), image, image+".raw", nil); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(image + ".raw"); err != nil || !bytes.Equal(got, content) {
@@ -105,14 +105,14 @@ func TestTheEndOfADiskOfVirtualBoxIsKept(t *testing.T) {
 func TestSizesThatAreNoMultipleOfABlockArePaddedWithZeroes(t *testing.T) {
 	for _, size := range []int64{1, 511, 512, 513, 4095, 65537, 1<<20 + 7} {
 		src, content := raw(t, size)
-		info, err := ProbeAs(t.Context(), src, "RAW")
+		info, err := new(Tool).ProbeAs(t.Context(), src, "RAW")
 		if err != nil {
 			t.Fatal(err)
 		}
 		if info.VirtualSize%Sector != 0 || info.VirtualSize-info.Padded != size {
 			t.Errorf("%d bytes: %+v", size, info)
 		}
-		if _, err := ToRawAs(t.Context(), src, "raw", src+".out", nil); err != nil {
+		if _, err := new(Tool).ToRawAs(t.Context(), src, "raw", src+".out", nil); err != nil {
 			t.Fatalf("%d bytes: %v", size, err)
 		}
 		got, err := os.ReadFile(src + ".out")
@@ -137,7 +137,7 @@ func TestASparseDiskStaysSparse(t *testing.T) {
 	if err := errors.Join(f.Truncate(1<<30), f.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if err := ToRaw(t.Context(), file, file+".raw", nil); err != nil {
+	if err := new(Tool).ToRaw(t.Context(), file, file+".raw", nil); err != nil {
 		t.Fatal(err)
 	}
 	out, err := os.Open(file + ".raw")
@@ -189,7 +189,7 @@ func TestWhatIsNoImageOfTheFormatIsRefused(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			before := files(t, src)
-			info, err := ToRawAs(t.Context(), c.file, c.format, filepath.Join(dir, "out"), nil)
+			info, err := new(Tool).ToRawAs(t.Context(), c.file, c.format, filepath.Join(dir, "out"), nil)
 			if !errors.Is(err, ErrFormat) {
 				t.Errorf("%+v, %v", info, err)
 			}
@@ -198,7 +198,7 @@ func TestWhatIsNoImageOfTheFormatIsRefused(t *testing.T) {
 			}
 		})
 	}
-	if _, err := Probe(t.Context(), filepath.Join(dir, "absent")); !errors.Is(err, os.ErrNotExist) {
+	if _, err := new(Tool).Probe(t.Context(), filepath.Join(dir, "absent")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a file that is not there: %v", err)
 	}
 }
@@ -224,7 +224,7 @@ func TestADamagedImageLeavesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := files(t, src)
-	if err := ToRaw(t.Context(), image, src+".out", nil); !errors.Is(err, ErrFormat) {
+	if err := new(Tool).ToRaw(t.Context(), image, src+".out", nil); !errors.Is(err, ErrFormat) {
 		t.Errorf("error is %v", err)
 	}
 	if after := files(t, src); !slices.Equal(before, after) {
@@ -256,7 +256,7 @@ func TestImagesThatReferToOtherFilesAreRefused(t *testing.T) {
 	for _, name := range []string{
 		"backed.qcow2", "data.qcow2", "flat.vmdk", "backed.vmdk", "capacity.vmdk", "difference.vhd",
 	} {
-		if info, err := Probe(t.Context(), in(name)); !errors.Is(err, ErrUnsafe) {
+		if info, err := new(Tool).Probe(t.Context(), in(name)); !errors.Is(err, ErrUnsafe) {
 			t.Errorf("%s: %+v, %v", name, info, err)
 		}
 	}
@@ -265,7 +265,7 @@ func TestImagesThatReferToOtherFilesAreRefused(t *testing.T) {
 func TestADiskThatIsTooLargeIsRefused(t *testing.T) {
 	image := filepath.Join(t.TempDir(), "large")
 	qemuImg(t, "create", "-f", "qcow2", image, "17T")
-	if info, err := Probe(t.Context(), image); !errors.Is(err, ErrSize) {
+	if info, err := new(Tool).Probe(t.Context(), image); !errors.Is(err, ErrSize) {
 		t.Errorf("%+v, %v", info, err)
 	}
 }
@@ -273,7 +273,7 @@ func TestADiskThatIsTooLargeIsRefused(t *testing.T) {
 func TestCancelEndsTheConversionAndLeavesNothing(t *testing.T) {
 	src, _ := raw(t, 64<<20)
 	ctx, cancel := context.WithCancel(t.Context())
-	err := ToRaw(ctx, src, src+".out", func(int64, int64) { cancel() })
+	err := new(Tool).ToRaw(ctx, src, src+".out", func(int64, int64) { cancel() })
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("error is %v", err)
 	}
@@ -293,7 +293,7 @@ func TestAFileNamedLikeAProtocolIsAFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := ToRaw(t.Context(), name, "-out", nil); err != nil {
+	if err := new(Tool).ToRaw(t.Context(), name, "-out", nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "-out")); err != nil {

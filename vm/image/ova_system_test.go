@@ -35,11 +35,11 @@ func TestTheDisksOfAnApplianceAreUnpackedInTheirOrder(t *testing.T) {
 		t.Fatalf("%v, %v", disks, err)
 	}
 	for i, format := range []string{Raw, VMDK, VHD} {
-		info, err := Probe(t.Context(), disks[i])
+		info, err := new(Tool).Probe(t.Context(), disks[i])
 		if err != nil || info.Format != format {
 			t.Errorf("disk %d: %+v, %v", i, info, err)
 		}
-		if err := ToRaw(t.Context(), disks[i], filepath.Join(dir, "raw"), nil); err != nil {
+		if err := new(Tool).ToRaw(t.Context(), disks[i], filepath.Join(dir, "raw"), nil); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(filepath.Join(dir, "raw")); err != nil || !bytes.Equal(got, content) {

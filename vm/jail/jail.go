@@ -15,6 +15,9 @@ import (
 // Flag comes before a Jail on a command line.
 const Flag = "--jail"
 
+// FirstUser begins 2^28 user ids that no distribution and no service manager gives out.
+const FirstUser = 1879048192
+
 // Jail says what a program may do.
 type Jail struct {
 	User  int      `json:"user"`            // also the number of its group

@@ -54,8 +54,8 @@ func NewAuthorizer(group Group, sealer Sealer, clock func() time.Time) *Authoriz
 //
 //   - The policy or a grant of a KMS key must allow a request too, also that of the root user.
 //
-//   - The policy of a secret, a queue, a topic or a log group can allow a request from its own account, and can deny
-//     one like a bucket's. Only that policy can admit a service.
+//   - The policy of a secret, a queue or a topic can allow a request from its own account, and can deny
+//     one like a bucket's. Only that policy can admit a service. That of a log group admits nobody else.
 //
 // The policy of the VPC endpoint by which an instance's request has come must allow everything too.
 //
@@ -127,7 +127,7 @@ type question struct {
 	need     []protocol.Access
 	buckets  map[fsm.BucketName]bucketPolicy // the buckets in need that have a policy; nil if none has
 	keys     map[string]*policy.Document     // the policies of KMS keys in need, by ARN; nil if there is none
-	attached map[string][]*policy.Document   // likewise for the resources in attachedPolicies
+	attached map[string][]*policy.Document   // likewise for the resources of modules
 }
 
 // has tells whether an action with the prefix is needed. A resource's policy counts whichever service is called.
@@ -202,7 +202,7 @@ func (a *Authorizer) decide(ctx context.Context, ask *question) error {
 		bucket := ask.weigh(&have, &request)
 		if doc := ask.keys[n.Resource]; doc != nil {
 			have.Policies.Resource = []*policy.Document{doc}
-		} else if docs := ask.attached[n.Resource]; docs != nil {
+		} else if docs := ask.attachedTo(n, have.Policies, &request); docs != nil {
 			have.Policies.Resource = docs
 		}
 		if n.ObjectTags && have.Policies.AskForObjectTags() {

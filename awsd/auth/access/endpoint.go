@@ -16,7 +16,7 @@ import (
 func (a *Authorizer) byEndpoint(ctx context.Context, ask *question) error {
 	c := ask.caller
 	from, err := netip.ParseAddr(c.SourceIP)
-	if c.VPC == "" || err != nil || c.Account == string(fsm.DatabaseAccount) { // a tenant's policy must not stop backups
+	if c.VPC == "" || err != nil || fsm.AccountID(c.Account).Managed() { // a tenant's policy must not stop backups
 		return nil
 	}
 	var endpoint fsm.Endpoint

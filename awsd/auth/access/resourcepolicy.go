@@ -2,50 +2,37 @@ package access
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"hive/awsd/auth/policy"
 	"hive/awsd/auth/principal"
-	"hive/awsd/operation"
 	"hive/awsd/protocol"
 	"hive/fsm"
 )
 
-// attachedPolicies find the policies of an account's resource by its ARN, for the prefix of each service's actions. ""
-// stands for none.
-var attachedPolicies = map[string]func(v *fsm.View, owner fsm.AccountID, arn string) []string{
-	"logs": func(v *fsm.View, owner fsm.AccountID, arn string) []string {
-		if arn == "*" { // so no policy can keep the account from changing its policies
-			return nil
-		}
-		all := fsm.LogPoliciesOf(v, owner, "")
-		if x, ok := fsm.LogGroupByARN(v, owner, arn); ok {
-			all = append(all, fsm.LogPoliciesOf(v, owner, x.ID)...)
-		}
-		return operation.Each(all, func(x fsm.LogPolicy) string { return x.Now(v) })
-	},
-	"secretsmanager": func(v *fsm.View, owner fsm.AccountID, arn string) []string {
-		x, _ := fsm.SecretByARN(v, owner, arn)
-		return []string{x.PolicyNow(v)}
-	},
-	"sns": func(v *fsm.View, owner fsm.AccountID, arn string) []string {
-		x, _ := fsm.Topics.Get(v, fsm.TopicKey(owner, arn[strings.LastIndexByte(arn, ':')+1:]))
-		return []string{x.PolicyNow(v)}
-	},
-	"sqs": func(v *fsm.View, owner fsm.AccountID, arn string) []string {
-		x, _ := fsm.Queues.Get(v, fsm.QueueKey(owner, arn[strings.LastIndexByte(arn, ':')+1:]))
-		return []string{x.PolicyNow(v)}
-	},
+func moduleOf(n protocol.Access) *fsm.Module {
+	service, _, _ := strings.Cut(n.Action, ":")
+	return fsm.ModuleOf(service)
 }
 
-func serviceOf(action string) string {
-	service, _, _ := strings.Cut(action, ":")
-	return service
+func hasAttachedPolicy(n protocol.Access) bool {
+	m := moduleOf(n)
+	return m != nil && m.Policies != nil
 }
 
-func hasAttachedPolicy(n protocol.Access) bool { return attachedPolicies[serviceOf(n.Action)] != nil }
+// attachedTo returns the resource policies that count for a request of a user or a role. Those for services can only deny
+// it.
+func (ask *question) attachedTo(n protocol.Access, have policy.Policies, request *policy.Request) []*policy.Document {
+	have.Resource = ask.attached[n.Resource]
+	if m := moduleOf(n); have.Resource != nil && m != nil && m.DeliveryActions != nil &&
+		policy.Decide(&have, request).Effect != policy.ExplicitDeny {
+		return nil
+	}
+	return have.Resource
+}
 
-// ReadResourcePolicy parses and checks one of these policies. It returns the users and roles that the policy names.
+// ReadResourcePolicy parses and checks a policy for fsm.Module.Policies. It returns the users and roles that the policy names.
 // Errors: *policy.MalformedError.
 func ReadResourcePolicy(v *fsm.View, text string) (*policy.Document, []fsm.Trusted, error) {
 	doc, err := policy.Parse([]byte(text), policy.Attached)
@@ -70,7 +57,7 @@ func (a *Authorizer) readAttached(ask *question) error {
 				continue
 			}
 			var docs []*policy.Document
-			for _, text := range attachedPolicies[serviceOf(n.Action)](v, fsm.AccountID(ask.caller.Account), n.Resource) {
+			for _, text := range moduleOf(n).Policies(v, fsm.AccountID(ask.caller.Account), n.Resource) {
 				if text == "" {
 					continue
 				}
@@ -102,7 +89,11 @@ func (a *Authorizer) deliveryDecision(c *principal.Caller, n protocol.Access, do
 // admitDelivery refuses a service's message unless the policy of the queue or topic allows it.
 func (a *Authorizer) admitDelivery(ask *question) error {
 	for _, n := range ask.need {
-		if d := a.deliveryDecision(ask.caller, n, ask.attached[n.Resource]...); d.Effect != policy.Allow {
+		docs := ask.attached[n.Resource]
+		if m := moduleOf(n); m != nil && m.DeliveryActions != nil && !slices.Contains(m.DeliveryActions, n.Action) {
+			docs = nil
+		}
+		if d := a.deliveryDecision(ask.caller, n, docs...); d.Effect != policy.Allow {
 			named := *ask.caller
 			named.ARN = named.Delivery.Name
 			return a.denied(&refused{caller: &named, service: ask.service, need: n, all: ask.need, decision: d})

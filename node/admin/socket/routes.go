@@ -224,6 +224,9 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		"POST /v1/backup/promote": func(r *http.Request) (any, error) {
 			return d.PromoteRestored(r.Context())
 		},
+		"POST /v1/backup/tested": withBody(func(r *http.Request, in admin.BackupRecipient) (any, error) {
+			return in, d.BackupKeyTested(r.Context(), in.Recipient)
+		}),
 		"PUT /v1/backup/recipient": withBody(func(r *http.Request, in admin.BackupRecipient) (any, error) {
 			return in, d.SetBackupRecipient(r.Context(), in.Recipient)
 		}),
@@ -236,7 +239,6 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 			return d.ChangeSettings(r.Context(), in.Values)
 		}),
 
-		"POST /v1/rds":     func(r *http.Request) (any, error) { return struct{}{}, d.SetUpDatabases(r.Context()) },
 		"GET /v1/accounts": func(r *http.Request) (any, error) { return d.Accounts(r.Context()) },
 		"POST /v1/accounts": withBody(func(r *http.Request, in admin.NewAccount) (any, error) {
 			return d.CreateAccount(r.Context(), in)
@@ -277,6 +279,9 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		}),
 	}
 	maps.Copy(calls, d.trustCalls())
+	for _, m := range fsm.Managers() {
+		calls["POST /v1/"+m.Service] = func(r *http.Request) (any, error) { return struct{}{}, d.SetUpService(r.Context(), m) }
+	}
 	return calls
 }
 

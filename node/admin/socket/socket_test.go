@@ -168,7 +168,7 @@ func TestStepsComeAsTheyAreMade(t *testing.T) {
 		t.Errorf("%q, %v", steps, err)
 	}
 	err = client.Stream(t.Context(), "DELETE", "/v1/accounts/"+string(operatortest.First), nil, func(p admin.Progress) { t.Errorf("told %+v", p) })
-	if err == nil || !strings.Contains(err.Error(), "only account") {
+	if err == nil || !strings.Contains(err.Error(), "first account") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"regexp"
 	"strings"
 	"time"
@@ -44,12 +45,14 @@ type Manifest struct {
 	Cluster   fsm.ClusterID `json:"cluster_id"`
 	Region    string        `json:"region"`
 	Version   string        `json:"version"`        // of the program that has written it
-	Level     int           `json:"level"`          // fsm.Level of that program
+	Level     int           `json:"level"`          // of the cluster, so that a node can read it after a rollback
 	Created   time.Time     `json:"created"`        // the moment that the states are of
 	Taken     time.Time     `json:"taken,omitzero"` // when they had been read; the log goes on from there
 	Recipient string        `json:"recipient"`
 	Parts     []Part        `json:"parts"`
 	Data      *Data         `json:"data,omitempty"` // nil: the backup has records only
+	// Retired are the former index groups, which the change log may still list.
+	Retired []fsm.GroupID `json:"retired_groups,omitempty"`
 }
 
 // Part is a file of a backup.
@@ -72,6 +75,9 @@ func (m *Manifest) Size() (sum int64) {
 // Indexes returns the index of the last log entry in each group's state.
 func (m *Manifest) Indexes() map[fsm.GroupID]uint64 {
 	out := map[fsm.GroupID]uint64{}
+	for _, id := range m.Retired {
+		out[id] = math.MaxUint64 // none of its entries is needed
+	}
 	for _, p := range m.Parts[:len(m.Parts)-1] {
 		out[p.Group] = p.Index
 	}

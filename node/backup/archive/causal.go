@@ -73,7 +73,7 @@ func (a *applier) advance(group fsm.GroupID) (n int, err error) {
 	return n, state.Replay(entries[:n])
 }
 
-// hasCause reports whether the other groups have what the proposer of an entry saw there. For a rename, that
+// hasCause reports whether the other groups have what the proposer of an entry saw there. For a drop or a rename, that
 // is known only if the entry is the next one for its own group's state.
 func (a *applier) hasCause(group fsm.GroupID, e fsm.Entry, next bool) (bool, error) {
 	if group == fsm.ControlGroup {
@@ -84,6 +84,9 @@ func (a *applier) hasCause(group fsm.GroupID, e fsm.Entry, next bool) (bool, err
 	case *fsm.AdoptKeys:
 		return a.released(group, c.Start)
 	case *fsm.DropKeys:
+		if !next {
+			return false, nil
+		}
 		return a.adopted(group, c.From)
 	case *fsm.CommitRename:
 		if !next {
@@ -102,21 +105,37 @@ func (a *applier) hasCause(group fsm.GroupID, e fsm.Entry, next bool) (bool, err
 // released reports whether a group's parent has released the keys at and above from.
 func (a *applier) released(group fsm.GroupID, from fsm.ObjectID) (bool, error) {
 	var child fsm.IndexGroup
-	err := a.view(fsm.ControlGroup, func(v *fsm.View) { child, _ = fsm.IndexGroups.Get(v, group) })
+	former := 0 // the last group from which the parent has inherited these keys
+	err := a.view(fsm.ControlGroup, func(v *fsm.View) {
+		if child, _ = fsm.IndexGroups.Get(v, group); child.Parent == "" {
+			child, _ = fsm.RetiredGroups.Get(v, group)
+		}
+		for _, g := range fsm.RetiredGroups.Scan(v, "") {
+			if g.Retiring != nil && g.Retiring.Heir == child.Parent && g.Number < child.Number && g.Contains(from) {
+				former = max(former, g.Number)
+			}
+		}
+	})
 	if err != nil || child.Parent == "" {
 		return false, err
 	}
 	var owned fsm.OwnedSpan
 	err = a.view(child.Parent, func(v *fsm.View) { owned = v.OwnedSpan() })
-	return owned.End != "" && owned.End <= from, err
+	inherited := former == 0 || owned.Merged.Next > former && fsm.Span{End: owned.Merged.End}.Contains(from)
+	return inherited && owned.End != "" && owned.End <= from || owned.Merged.Next > child.Number, err
 }
 
 // adopted reports whether a group's child has adopted the keys at and above from.
 func (a *applier) adopted(group fsm.GroupID, from fsm.ObjectID) (bool, error) {
 	var child fsm.IndexGroup
+	var parent fsm.OwnedSpan
+	if err := a.view(group, func(v *fsm.View) { parent = v.OwnedSpan() }); err != nil || !parent.Released || parent.End != from {
+		return true, err // the command has no effect
+	}
 	err := a.view(fsm.ControlGroup, func(v *fsm.View) {
-		for _, g := range fsm.IndexGroups.Scan(v, "") {
-			if g.Parent == group && g.Start <= from && g.Start > child.Start {
+		// After a merge, the same keys can leave again. So it is the first such child since the last merge.
+		for _, g := range slices.Backward(fsm.IndexHistory(v)) {
+			if g.Parent == group && g.Start <= from && g.Number >= parent.Merged.Next {
 				child = g
 			}
 		}
@@ -172,7 +191,7 @@ func (a *applier) renameCommitted(group fsm.GroupID, c *fsm.EndRename) (bool, er
 func (a *applier) anyHolder(id fsm.ObjectID, has func(*fsm.View) bool) (found bool, err error) {
 	holders := map[fsm.GroupID]bool{}
 	err = a.view(fsm.ControlGroup, func(v *fsm.View) {
-		for _, g := range slices.Backward(fsm.IndexDirectory(v)) {
+		for _, g := range slices.Backward(fsm.IndexHistory(v)) {
 			if g.Contains(id) || holders[g.ID()] {
 				holders[g.ID()], holders[g.Parent] = true, true
 			}

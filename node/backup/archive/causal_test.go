@@ -50,7 +50,7 @@ func replayedTo(t *testing.T, b *Opened, splits *splittest.History, to time.Time
 }
 
 func TestNoStepOfASplitIsRestoredWithoutItsCause(t *testing.T) {
-	splits, random := splittest.Record(t), rand.New(rand.NewPCG(3, 4))
+	splits, random := splittest.RecordMerges(t), rand.New(rand.NewPCG(3, 4))
 	for range 30 {
 		skew := map[fsm.GroupID]time.Duration{}
 		for _, id := range splits.Groups {

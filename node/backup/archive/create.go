@@ -41,6 +41,8 @@ type Options struct {
 	Cluster   fsm.ClusterID
 	Region    string
 	Version   string // of the program
+	Level     int    // of the cluster; 0 for that of the program
+	Retired   []fsm.GroupID
 	Recipient string
 	SealKey   []byte
 	States    []State // all of one moment, the control group first
@@ -69,7 +71,8 @@ func Create(ctx context.Context, to Store, o Options) (m Manifest, err error) {
 		o.Progress = func(string) {}
 	}
 	m = Manifest{
-		Format: Format, Name: nameOf(o.Cluster, o.Created), Cluster: o.Cluster, Region: o.Region, Version: o.Version, Level: fsm.Level,
+		Format: Format, Name: nameOf(o.Cluster, o.Created), Cluster: o.Cluster, Region: o.Region, Version: o.Version,
+		Level: cmp.Or(o.Level, fsm.Level), Retired: o.Retired,
 		Created: o.Created.UTC().Truncate(time.Second), Taken: o.Taken.UTC(), Recipient: o.Recipient,
 	}
 	if _, err := readManifest(ctx, to, m.Name); !errors.Is(err, ErrNone) {

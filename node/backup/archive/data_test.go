@@ -81,10 +81,13 @@ func TestContentIsSentOnceAndDeletedWithTheLastBackupThatNamesIt(t *testing.T) {
 	if sent.Load() != 3 {
 		t.Errorf("%d blobs were sent, not 3", sent.Load())
 	}
-	if _, err := Prune(t.Context(), dir, saved, 1); err != nil {
-		t.Fatal(err)
-	}
 	b, err := Open(t.Context(), dir, Latest, key)
+	for i := range 2 { // backups without data do not displace it
+		save(t, dir, key, time.Unix(1_800_001_000+int64(i), 0))
+	}
+	if gone, err := Prune(t.Context(), dir, saved, 1); err != nil || len(gone) != 2 {
+		t.Fatal(gone, err)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

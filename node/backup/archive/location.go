@@ -39,14 +39,15 @@ func At(p fsm.BackupPlace, secret string) (Store, error) {
 }
 
 // Prune deletes all but the newest backups of a cluster, and what interrupted ones have left. It returns the names of the deleted ones. It
-// never deletes the newest one.
+// never deletes the newest one, or the newest one with data.
 func Prune(ctx context.Context, from Store, cluster fsm.ClusterID, keep int) (gone []string, err error) {
 	all, err := List(ctx, from)
 	if err != nil {
 		return nil, err
 	}
-	whole, busy := 0, false
+	whole, busy, hasData := 0, false, false
 	var kept []Found
+	var oldest time.Time // of the newest backups; one that is kept only for its data needs no log
 	for i := len(all) - 1; i >= 0; i-- {
 		b := all[i]
 		if b.Err != nil || b.Manifest == nil && (whole == 0 || b.sending()) {
@@ -58,7 +59,12 @@ func Prune(ctx context.Context, from Store, cluster fsm.ClusterID, keep int) (go
 			continue
 		}
 		if b.Manifest != nil {
+			lastWithData := !hasData && b.Manifest.Data != nil
+			hasData = hasData || lastWithData
 			if whole++; keep <= 0 || whole <= keep {
+				oldest = b.Manifest.Created
+				continue
+			} else if lastWithData {
 				continue
 			}
 		}
@@ -71,21 +77,11 @@ func Prune(ctx context.Context, from Store, cluster fsm.ClusterID, keep int) (go
 	if busy { // blobs were sent that no backup names yet
 		return gone, nil
 	}
-	lists, err := pruneLog(ctx, from, cluster, oldestOf(kept, cluster))
+	lists, err := pruneLog(ctx, from, cluster, oldest)
 	if err != nil {
 		return gone, err
 	}
 	return gone, pruneData(ctx, from, kept, lists)
-}
-
-// oldestOf returns when the oldest of a cluster's backups was begun, or the zero time. all are the newest first.
-func oldestOf(all []Found, cluster fsm.ClusterID) (oldest time.Time) {
-	for _, b := range all {
-		if b.of(cluster) && b.Manifest != nil {
-			oldest = b.Manifest.Created
-		}
-	}
-	return oldest
 }
 
 const (

@@ -26,7 +26,8 @@ type history struct {
 }
 
 func newHistory(t *testing.T, to Store, key Key, now time.Time) *history {
-	h := &history{t: t, cfg: LogConfig{To: to, Cluster: saved, Version: "1", Recipient: key.Recipient(), Spool: t.TempDir()}, index: 1, now: now}
+	h := &history{t: t, cfg: LogConfig{To: to, Cluster: saved, Version: "1", Level: func() int { return fsm.Level },
+		Recipient: key.Recipient(), Spool: t.TempDir()}, index: 1, now: now}
 	h.cfg.SealKeys = func() []byte { return make([]byte, 32) }
 	h.open()
 	return h
@@ -356,5 +357,17 @@ func TestTheStatesOfGroupsFitTogetherAlthoughClocksDiffer(t *testing.T) {
 	}
 	if got := cut(busy, began.Add(2*time.Second), 50*time.Millisecond); got != 120 {
 		t.Errorf("without a calm moment: %d entries, not those before the longest pause", got)
+	}
+}
+
+func TestTheLogBeginsAgainAfterOneThatANewerVersionHasWritten(t *testing.T) {
+	dir, key := Directory(t.TempDir()), newKey(t)
+	h := newHistory(t, dir, key, began)
+	h.cfg.Level = func() int { return fsm.Level + 1 }
+	h.open()
+	h.begin()
+	h.segment(1)
+	if h.open(); len(h.log.Groups()) > 0 {
+		t.Error("it continues a log that it cannot read")
 	}
 }

@@ -55,6 +55,7 @@ type LogConfig struct {
 	Recipient string
 	Spool     string // a directory for segments until they are stored
 	SealKeys  func() []byte
+	Level     func() int // see Manifest.Level
 }
 
 // Span has the entries of a group's log behind After, up to To.
@@ -140,8 +141,8 @@ func OpenLog(ctx context.Context, cfg LogConfig) (*Log, error) {
 	last := all[len(all)-1]
 	l.number = last.number + 1
 	head, err := readHead(ctx, cfg.To, last.Name)
-	if errors.Is(err, ErrDamaged) || err == nil && head.Recipient != cfg.Recipient {
-		return l, nil // one key must open a backup and the log behind it
+	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer) || err == nil && head.Recipient != cfg.Recipient {
+		return l, nil // one key and one version must open a backup and the log behind it
 	}
 	if err != nil {
 		return nil, err
@@ -229,7 +230,7 @@ func (l *Log) Seal(until time.Time, apart time.Duration) (*Segment, error) {
 	s := &Segment{to: l.cfg.To, spool: w.spool, Blobs: w.blobs, data: dataDir(l.cfg.Recipient)}
 	s.name = fmt.Sprintf("%s/%08d-%s", logDir(l.cfg.Cluster), l.number, until.UTC().Format(timeInSegment))
 	head := SegmentHead{
-		Format: Format, Cluster: l.cfg.Cluster, Version: l.cfg.Version, Level: fsm.Level, Recipient: l.cfg.Recipient,
+		Format: Format, Cluster: l.cfg.Cluster, Version: l.cfg.Version, Level: l.cfg.Level(), Recipient: l.cfg.Recipient,
 		Until: until.UTC().Truncate(time.Millisecond), Apart: apart.Milliseconds(), Groups: slices.Clone(l.groups),
 		Era: l.cfg.Era,
 	}

@@ -28,6 +28,9 @@ type History struct {
 	Groups []fsm.GroupID
 	Keys   []fsm.ObjectID
 	Filled int // the number of entries after which all keys exist
+
+	control recorder
+	index   *indextest.Index
 }
 
 type recorder struct {
@@ -67,21 +70,49 @@ func Record(t testing.TB) *History {
 	}
 	h.overwrite(t, x)
 	h.Filled = len(h.Log)
-	for _, split := range []struct{ source, at int }{{0, 6}, {1, 9}, {0, 3}} {
-		id, err := x.Router.BeginSplit(ctx, fsm.IndexGroupID(split.source), h.Keys[split.at], []fsm.NodeID{"n-test"})
-		must(t, err)
-		x.Attach(indextest.Replica{State: h.newGroup(t, id), Group: id})
-		must(t, cluster.Update(ctx, control, func(d *fsm.Draft) error {
-			g, _ := fsm.IndexGroups.Read(d, id)
-			g.Founder = ""
-			fsm.IndexGroups.Save(d, id, g)
-			return nil
-		}))
-		for x.Step(id) != index.Finished {
-			h.overwrite(t, x)
-		}
-	}
+	h.control, h.index = control, x
+	h.split(t, 0, 6)
+	h.split(t, 1, 9)
+	h.split(t, 0, 3)
 	return h
+}
+
+// RecordMerges continues Record: index-1 is emptied and merges into index-3, then its child does, and index-4 is split
+// from index-3 where index-2 began.
+func RecordMerges(t testing.TB) *History {
+	h := Record(t)
+	h.merge(t, "index-1", "g", "h", "i")
+	h.merge(t, "index-2", "j", "k", "l")
+	h.split(t, 3, 9)
+	return h
+}
+
+func (h *History) split(t testing.TB, source, at int) {
+	x, ctx := h.index, t.Context()
+	id, err := x.Router.BeginSplit(ctx, fsm.IndexGroupID(source), h.Keys[at], []fsm.NodeID{"n-test"})
+	must(t, err)
+	x.Attach(indextest.Replica{State: h.newGroup(t, id), Group: id})
+	must(t, cluster.Update(ctx, h.control, func(d *fsm.Draft) error {
+		g, _ := fsm.IndexGroups.Read(d, id)
+		g.Founder = ""
+		fsm.IndexGroups.Save(d, id, g)
+		return nil
+	}))
+	for x.Step(id) != index.Finished {
+		h.overwrite(t, x)
+	}
+}
+
+func (h *History) merge(t testing.TB, id fsm.GroupID, keys ...string) {
+	x, ctx := h.index, t.Context()
+	must(t, x.State(id).Propose(ctx, &fsm.DeleteObjects{Bucket: "bucket", Born: 1, Keys: keys}))
+	seen, err := x.Vacancy(ctx, id)
+	must(t, err)
+	must(t, x.BeginMerge(ctx, id, seen))
+	for more := true; more; h.overwrite(t, x) {
+		more, err = x.MergeStep(ctx)
+		must(t, err)
+	}
 }
 
 // overwrite writes every key that is not in transit.

@@ -101,6 +101,8 @@ func New(t testing.TB) *Cluster {
 		},
 		ProbeSSO: sso.Probe, SSORedirect: func() string { return "https://cloud.test:9443/sign-in" },
 		Replication: replication{},
+		Usage:       func(context.Context, fsm.AccountID) (int64, map[string]int64, error) { return 0, nil, nil },
+		Meters:      func() (operator.Meters, error) { return nil, errors.New("S3 does not run") },
 		Trace: func(_ context.Context, q fsm.TraceQuestion) (fsm.Trace, error) { // tells what it was asked
 			return fsm.Trace{From: fsm.TraceEnd{Address: q.From}, To: fsm.TraceEnd{Address: q.To}, Protocol: q.Protocol, Port: q.Port}, nil
 		},

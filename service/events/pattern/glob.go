@@ -2,57 +2,6 @@ package pattern
 
 import "strings"
 
-// parseWildcard splits a wildcard at its stars. A backslash escapes a star or a backslash. Two consecutive stars are
-// refused, as in EventBridge.
-func parseWildcard(text, path string) ([]string, error) {
-	var parts []string
-	var part strings.Builder
-	star := false
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; c {
-		case '*':
-			if star {
-				return nil, invalid("%s: consecutive wildcards are not allowed", name(path))
-			}
-			parts = append(parts, part.String())
-			part.Reset()
-			star = true
-			continue
-		case '\\':
-			if i+1 == len(text) || text[i+1] != '*' && text[i+1] != '\\' {
-				return nil, invalid("%s: a backslash can escape only * or \\", name(path))
-			}
-			i++
-			part.WriteByte(text[i])
-		default:
-			part.WriteByte(c)
-		}
-		star = false
-	}
-	return append(parts, part.String()), nil
-}
-
-// matchParts reports whether s consists of parts with any text between them. It is enough to match each part at its
-// earliest position.
-func matchParts(parts []string, s string) bool {
-	first, last := parts[0], parts[len(parts)-1]
-	if len(parts) == 1 {
-		return s == first
-	}
-	if !strings.HasPrefix(s, first) {
-		return false
-	}
-	s = s[len(first):]
-	for _, part := range parts[1 : len(parts)-1] {
-		at := strings.Index(s, part)
-		if at < 0 {
-			return false
-		}
-		s = s[at+len(part):]
-	}
-	return strings.HasSuffix(s, last)
-}
-
 func parseGlob(text string) (*Pattern, error) {
 	tokens := strings.Split(text, ".")
 	for i, t := range tokens {

@@ -33,6 +33,7 @@ func TestEventsAreMatchedAsEventBridgeMatchesThem(t *testing.T) {
 		{`{"source": ["aws.ec2"], "detail": {"state": ["stopped"]}}`, false},
 		{`{"absent": ["x"]}`, false},
 		{`{"detail": {"absent": {"deeper": ["x"]}}}`, false},
+		{`{"detail.object.size": [5]}`, true},
 		// values of other types
 		{`{"detail": {"size": [300]}}`, true},
 		{`{"detail": {"size": ["300"]}}`, false},

@@ -13,43 +13,43 @@ import (
 const pointPrefix = "accesspoint "
 
 // pointFacts returns the condition keys about an access point.
-func pointFacts(account fsm.AccountID, name string, vpc fsm.VPCID) []fact {
+func pointFacts(account fsm.AccountID, name string, vpc fsm.VPCID) []Fact {
 	origin := "Internet"
 	if vpc != "" {
 		origin = "VPC"
 	}
-	return []fact{{"s3:dataaccesspointaccount", string(account)}, {"s3:dataaccesspointarn", pointPrefix + name}, {"s3:accesspointnetworkorigin", origin}}
+	return []Fact{{"s3:dataaccesspointaccount", string(account)}, {"s3:dataaccesspointarn", pointPrefix + name}, {"s3:accesspointnetworkorigin", origin}}
 }
 
-func findAccessPoint(v *fsm.View, owner fsm.AccountID, name string) (record, bool) {
+func findAccessPoint(v *fsm.View, owner fsm.AccountID, name string) (Record, bool) {
 	p, ok := fsm.AccessPoints.Get(v, fsm.AccessPointKey(owner, name))
-	r := record{tags: p.Tags, facts: pointFacts(owner, name, p.VPC)}
+	r := Record{Tags: p.Tags, Facts: pointFacts(owner, name, p.VPC)}
 	for _, t := range p.Tags {
-		r.lists = append(r.lists, fact{"s3:accesspointtag/" + strings.ToLower(t.Key), t.Value})
+		r.lists = append(r.lists, Fact{"s3:accesspointtag/" + strings.ToLower(t.Key), t.Value})
 	}
 	return r, ok
 }
 
 // taggableByARN finds the bucket or the access point whose tags a request to S3 Control is about.
-func taggableByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
+func taggableByARN(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool) {
 	if name, ok := strings.CutPrefix(arn, bucketPrefix); ok {
 		return findBucket(v, owner, name)
 	}
-	return findAccessPoint(v, owner, lastOf(arn))
+	return findAccessPoint(v, owner, LastOf(arn))
 }
 
 const bucketPrefix = "arn:aws:s3:::"
 
-func createAccessPoint(r *request, in *s3control.CreateAccessPointInput) {
-	var tags []fact
+func createAccessPoint(r *Request, in *s3control.CreateAccessPointInput) {
+	var tags []Fact
 	for _, t := range in.Tags {
-		tags = append(tags, requestTag(aws.ToString(t.Key), aws.ToString(t.Value))...)
+		tags = append(tags, RequestTag(aws.ToString(t.Key), aws.ToString(t.Value))...)
 	}
 	x := r.needs.kind("s3", "accesspoint").named(r.env, aws.ToString(in.Name))
-	x.facts = pointFacts(r.account(), aws.ToString(in.Name), fsm.VPCID(aws.ToString(valueOf(in.VpcConfiguration).VpcId)))
-	r.need(x, tags)
+	x.Facts = pointFacts(r.Account(), aws.ToString(in.Name), fsm.VPCID(aws.ToString(ValueOf(in.VpcConfiguration).VpcId)))
+	r.Need(x, tags)
 	if len(tags) > 0 {
-		r.needAction("s3:TagResource", x, tags)
+		r.NeedAction("s3:TagResource", x, tags)
 	}
 }
 

@@ -122,3 +122,12 @@ func TestAnUnreadableResourceIsLikeAMissingOne(t *testing.T) {
 }
 
 func noState(func(*fsm.View) error) error { return errors.New("no state") }
+
+func TestMain(m *testing.M) {
+	for _, d := range node.Definitions() {
+		if d.Permissions != nil {
+			actions.ServiceRules = append(actions.ServiceRules, d.Permissions)
+		}
+	}
+	m.Run()
+}

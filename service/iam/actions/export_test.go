@@ -2,9 +2,12 @@ package actions
 
 import "reflect"
 
+// ServiceRules are those of all services, which this package cannot import. TestMain sets them.
+var ServiceRules []*Rules
+
 // Compile tells whether an operation's row fits an input type.
 func Compile(service, op string, in reflect.Type) error {
-	n, err := build("us-test-1", nil)
+	n, err := build("us-test-1", nil, ServiceRules)
 	if err != nil {
 		return err
 	}

@@ -10,12 +10,12 @@ import (
 	"hive/ec2/launchtemplate"
 )
 
-const runAction = "ec2:RunInstances"
+const RunAction = "ec2:RunInstances"
 
 // requestSpot needs the operation's action on what the launch uses. AWS does not require ec2:RunInstances, but a Deny
 // of it must hold here too: a Spot request would otherwise get around every limit on instances.
-func requestSpot(r *request, in *sdk.RequestSpotInstancesInput) {
-	r.need(r.any("spot-instances-request"), tagsFor("spot-instances-request", in.TagSpecifications))
+func requestSpot(r *Request, in *sdk.RequestSpotInstancesInput) {
+	r.Need(r.AnyEC2("spot-instances-request"), tagsFor("spot-instances-request", in.TagSpecifications))
 	launch, err := launchtemplate.OfSpotRequest(in)
 	if err != nil {
 		return // the handler fails in the same way
@@ -23,21 +23,21 @@ func requestSpot(r *request, in *sdk.RequestSpotInstancesInput) {
 	r.needLaunch(launch,
 		"image", "key-pair", "network-interface", "placement-group", "security-group", "snapshot", "subnet")
 	for i := range r.out {
-		r.out[i].UnlessDenied = r.out[i].Action == runAction
+		r.out[i].UnlessDenied = r.out[i].Action == RunAction
 	}
 }
 
 // createFleet needs every launch that the fleet may try.
-func createFleet(r *request, in *sdk.CreateFleetInput) {
-	r.need(r.any("fleet"), tagsFor("fleet", in.TagSpecifications))
+func createFleet(r *Request, in *sdk.CreateFleetInput) {
+	r.Need(r.AnyEC2("fleet"), tagsFor("fleet", in.TagSpecifications))
 	r.needTagging(in.TagSpecifications)
-	if r.view == nil {
-		r.needUnknownLaunch()
+	if r.View == nil {
+		r.NeedUnknownLaunch()
 		return
 	}
-	pools, err := launchtemplate.FleetPools(r.view, r.account(), in)
+	pools, err := launchtemplate.FleetPools(r.View, r.Account(), in)
 	if err != nil {
-		r.needUnknownLaunch()
+		r.NeedUnknownLaunch()
 	}
 	for _, spot := range []bool{false, true} {
 		if launchtemplate.FleetTarget(in, spot) == 0 {
@@ -51,12 +51,12 @@ func createFleet(r *request, in *sdk.CreateFleetInput) {
 }
 
 // needLaunch adds what RunInstances needs, and the operation's own action on the resources of some kinds.
-func (r *request) needLaunch(in *sdk.RunInstancesInput, kinds ...string) {
-	run := &request{env: r.env, action: runAction}
-	launchInstances(run, in)
+func (r *Request) needLaunch(in *sdk.RunInstancesInput, kinds ...string) {
+	run := &Request{env: r.env, Action: RunAction}
+	LaunchInstances(run, in)
 	for _, x := range run.out {
-		if x.Action == runAction && slices.Contains(kinds, kindIn(x)) {
-			x.Action = r.action
+		if x.Action == RunAction && slices.Contains(kinds, kindIn(x)) {
+			x.Action = r.Action
 			r.out = append(r.out, x)
 		}
 	}

@@ -29,7 +29,7 @@ func TestFleetsAndSpotRequestsNeedWhatTheyLaunch(t *testing.T) {
 		},
 	} {
 		all := needs.Access("ec2")(alice, op, in)
-		run, role := withAction(runAction, all)[:1], withAction("iam:PassRole", all)
+		run, role := withAction(RunAction, all)[:1], withAction("iam:PassRole", all)
 		check(t, op, run, one("ec2:RunInstances EC2:instance/* ec2:instancetype=m5.large ec2:instancemarkettype=spot"))
 		check(t, op, role, one("iam:PassRole IAM:role/svc/web"))
 		if run[0].UnlessDenied != (op == "RequestSpotInstances") || role[0].UnlessDenied {

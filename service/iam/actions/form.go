@@ -10,7 +10,7 @@ import (
 )
 
 // form appends the resources that a need means, as its arguments tell.
-type form func(t *targets, e *env, dst []target) []target
+type form func(t *targets, e *env, dst []Target) []Target
 
 // shape is a form and how many arguments it has.
 type shape struct {
@@ -35,7 +35,7 @@ var forms = map[string]shape{
 }
 
 // plainForm returns the form of a resource part that names none.
-func plainForm(k *kind) shape {
+func plainForm(k *Kind) shape {
 	if k != nil && k.name == "object" {
 		return shape{of: object, least: 2, most: 3}
 	}
@@ -43,49 +43,49 @@ func plainForm(k *kind) shape {
 }
 
 // each appends the resources that the argument names by id or by name: TYPE(Member).
-func each(t *targets, e *env, dst []target) []target {
-	if t.kind == nil {
-		return append(dst, everything)
+func each(t *targets, e *env, dst []Target) []Target {
+	if t.Kind == nil {
+		return append(dst, Everything)
 	}
 	names := t.args[0].values(e, "")
 	for _, name := range names {
-		if strings.HasPrefix(name, "arn:") && t.kind.service == "iam" { // the caller, who is no user
-			dst = append(dst, target{arn: name, kind: t.kind})
+		if strings.HasPrefix(name, "arn:") && t.Kind.service == "iam" { // the caller, who is no user
+			dst = append(dst, Target{ARN: name, Kind: t.Kind})
 			continue
 		}
-		dst = append(dst, t.kind.named(e, name))
+		dst = append(dst, t.Kind.named(e, name))
 	}
 	return t.orAny(e, dst, len(names))
 }
 
 // orAny appends any resource of the type when the request names none and has to.
-func (t *targets) orAny(e *env, dst []target, found int) []target {
+func (t *targets) orAny(e *env, dst []Target, found int) []Target {
 	if found == 0 && !t.args[0].optional {
-		dst = append(dst, t.kind.any(e))
+		dst = append(dst, t.Kind.any(e))
 	}
 	return dst
 }
 
 // byARN appends the resources whose ARNs the argument gives: TYPE.arn(Member).
-func byARN(t *targets, e *env, dst []target) []target {
+func byARN(t *targets, e *env, dst []Target) []Target {
 	arns := t.args[0].values(e, "")
 	for _, arn := range arns {
-		dst = append(dst, t.kind.exactly(e, arn))
+		dst = append(dst, t.Kind.exactly(e, arn))
 	}
 	return t.orAny(e, dst, len(arns))
 }
 
 // byIDs appends the resources whose ids the argument gives, for a type whose ARNs have names: TYPE.id(Member).
-func byIDs(t *targets, e *env, dst []target) []target {
+func byIDs(t *targets, e *env, dst []Target) []Target {
 	ids := t.args[0].values(e, "")
 	for _, id := range ids {
-		dst = append(dst, t.kind.byID(e, id))
+		dst = append(dst, t.Kind.byID(e, id))
 	}
 	return t.orAny(e, dst, len(ids))
 }
 
 // made appends an entity of IAM that is to be made: TYPE.new(Path,Name).
-func made(t *targets, e *env, dst []target) []target {
+func made(t *targets, e *env, dst []Target) []Target {
 	path, name := t.arg(e, 0), t.arg(e, 1)
 	if path == "" {
 		path = "/"
@@ -93,20 +93,20 @@ func made(t *targets, e *env, dst []target) []target {
 	if name == "" {
 		name = "*"
 	}
-	return append(dst, target{arn: t.kind.arnOf(e.caller.Account, path, name), kind: t.kind})
+	return append(dst, Target{ARN: t.Kind.ARNOf(e.Caller.Account, path, name), Kind: t.Kind})
 }
 
 // below appends the ARN that stands for all entities below a path: TYPE.under(PathPrefix).
-func below(t *targets, e *env, dst []target) []target {
+func below(t *targets, e *env, dst []Target) []Target {
 	prefix := t.arg(e, 0)
 	if !strings.HasPrefix(prefix, "/") {
 		prefix = "/"
 	}
-	return append(dst, target{arn: t.kind.arnOf(e.caller.Account, prefix, ""), kind: t.kind})
+	return append(dst, Target{ARN: t.Kind.ARNOf(e.Caller.Account, prefix, ""), Kind: t.Kind})
 }
 
 // withTags appends the resources that a request makes with tags: *.made(TagSpecifications).
-func withTags(t *targets, e *env, dst []target) []target {
+func withTags(t *targets, e *env, dst []Target) []Target {
 	specs := listAt(e.in, t.args[0].alts[0].path.fields)
 	if !specs.IsValid() {
 		return dst
@@ -116,42 +116,42 @@ func withTags(t *targets, e *env, dst []target) []target {
 }
 
 // object appends an object, or a version of one: object(Bucket,Key[,VersionId]).
-func object(t *targets, e *env, dst []target) []target {
-	return append(dst, t.kind.object(e, t.arg(e, 0), t.arg(e, 1), t.arg(e, 2)))
+func object(t *targets, e *env, dst []Target) []Target {
+	return append(dst, t.Kind.object(e, t.arg(e, 0), t.arg(e, 1), t.arg(e, 2)))
 }
 
 // object returns an object, or a version of one. Without a bucket or a key it is any.
-func (k *kind) object(e *env, bucket, name, version string) target {
+func (k *Kind) object(e *env, bucket, name, version string) Target {
 	if bucket == "" {
-		return target{arn: "arn:aws:s3:::*", kind: k}
+		return Target{ARN: "arn:aws:s3:::*", Kind: k}
 	}
 	if name == "" {
 		name = "*"
 	}
-	x := target{arn: k.arnOf("", bucket, name), kind: k}
-	x.record = e.lookup(k, bucket)
+	x := Target{ARN: k.ARNOf("", bucket, name), Kind: k}
+	x.Record = e.Lookup(k, bucket)
 	if version != "" {
-		x.versioned, x.more = true, []fact{{"s3:versionid", version}}
+		x.versioned, x.More = true, []Fact{{"s3:versionid", version}}
 	}
 	return x
 }
 
 // copySource appends the object that a copy is made of: object.source(CopySource). The handler refuses a source that cannot be
 // read; until then it is any object.
-func copySource(t *targets, e *env, dst []target) []target {
+func copySource(t *targets, e *env, dst []Target) []Target {
 	path, query, _ := strings.Cut(t.arg(e, 0), "?")
 	path, err := url.PathUnescape(strings.TrimPrefix(path, "/"))
 	bucket, key, ok := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	if err != nil || !ok || bucket == "" || key == "" {
-		return append(dst, t.kind.object(e, "", "", ""))
+		return append(dst, t.Kind.object(e, "", "", ""))
 	}
-	x := t.kind.object(e, bucket, key, strings.TrimPrefix(query, "versionId="))
+	x := t.Kind.object(e, bucket, key, strings.TrimPrefix(query, "versionId="))
 	x.source = true
 	return append(dst, x)
 }
 
 // renameSource appends the object that a rename takes away: object.renamed(Bucket,RenameSource).
-func renameSource(t *targets, e *env, dst []target) []target {
+func renameSource(t *targets, e *env, dst []Target) []Target {
 	bucket := t.arg(e, 0)
-	return append(dst, t.kind.object(e, bucket, protocol.RenameSource(bucket, t.arg(e, 1)), ""))
+	return append(dst, t.Kind.object(e, bucket, protocol.RenameSource(bucket, t.arg(e, 1)), ""))
 }

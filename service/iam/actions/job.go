@@ -12,18 +12,18 @@ import (
 )
 
 // createJob needs to pass the role to S3 Batch Operations, which then acts as the role.
-func createJob(r *request, in *s3control.CreateJobInput) {
-	facts := append(key("s3:requestjobpriority", strconv.Itoa(int(aws.ToInt32(in.Priority)))), key("s3:requestjoboperation", jobOperation(in.Operation))...)
-	var tags []fact
+func createJob(r *Request, in *s3control.CreateJobInput) {
+	facts := append(Key("s3:requestjobpriority", strconv.Itoa(int(aws.ToInt32(in.Priority)))), Key("s3:requestjoboperation", jobOperation(in.Operation))...)
+	var tags []Fact
 	for _, t := range in.Tags {
-		tags = append(tags, requestTag(aws.ToString(t.Key), aws.ToString(t.Value))...)
+		tags = append(tags, RequestTag(aws.ToString(t.Key), aws.ToString(t.Value))...)
 	}
-	r.need(everything, facts, tags)
+	r.Need(Everything, facts, tags)
 	if len(tags) > 0 {
-		r.needAction("s3:PutJobTagging", everything, tags)
+		r.NeedAction("s3:PutJobTagging", Everything, tags)
 	}
-	for _, arn := range given(in.RoleArn) {
-		r.needPassRole(arn, "batchoperations.s3.amazonaws.com")
+	for _, arn := range Given(in.RoleArn) {
+		r.NeedPassRole(arn, "batchoperations.s3.amazonaws.com")
 	}
 }
 
@@ -42,14 +42,14 @@ func jobOperation(op *types.JobOperation) string {
 }
 
 // findJob finds a job by the id that clients see.
-func findJob(v *fsm.View, owner fsm.AccountID, id string) (record, bool) {
+func findJob(v *fsm.View, owner fsm.AccountID, id string) (Record, bool) {
 	j, ok := fsm.BatchJobs.Get(v, fsm.BatchJobID("job-"+id))
 	if !ok || j.Account != owner {
-		return record{}, false
+		return Record{}, false
 	}
-	facts := []fact{{"s3:existingjoboperation", j.Operation}, {"s3:existingjobpriority", strconv.Itoa(int(j.Priority))}}
+	facts := []Fact{{"s3:existingjoboperation", j.Operation}, {"s3:existingjobpriority", strconv.Itoa(int(j.Priority))}}
 	if j.State == fsm.JobSuspended {
-		facts = append(facts, fact{"s3:jobsuspendedcause", "AWAITING_CONFIRMATION"})
+		facts = append(facts, Fact{"s3:jobsuspendedcause", "AWAITING_CONFIRMATION"})
 	}
-	return record{tags: fsm.TagsOf(v, string(j.ID)), facts: facts}, true
+	return Record{Tags: fsm.TagsOf(v, string(j.ID)), Facts: facts}, true
 }

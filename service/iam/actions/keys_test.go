@@ -2,9 +2,11 @@ package actions_test
 
 import (
 	"compress/gzip"
+	"errors"
 	"io"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -177,7 +179,12 @@ func (all reasons) cover(what string) bool {
 }
 
 func readReasons(t *testing.T) (out reasons) {
-	raw, err := os.ReadFile("testdata/unevaluated.txt")
+	files, err := filepath.Glob("../../*/testdata/unevaluated.txt") // of the services
+	var raw []byte
+	for _, name := range append(files, "testdata/unevaluated.txt") {
+		text, failed := os.ReadFile(name)
+		raw, err = append(raw, text...), errors.Join(err, failed)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 // notForResource is the value for all requests, because Hive's services create no grants.
-func notForResource() []fact { return key("kms:grantisforawsresource", "false") }
+func notForResource() []Fact { return Key("kms:grantisforawsresource", "false") }
 
 // constraintKeys returns the condition keys of a grant's encryption context constraint.
-func constraintKeys(pairs map[string]string, exact bool) []fact {
+func constraintKeys(pairs map[string]string, exact bool) []Fact {
 	if len(pairs) == 0 {
 		return nil
 	}
@@ -20,48 +20,48 @@ func constraintKeys(pairs map[string]string, exact bool) []fact {
 	if exact {
 		kind = "EncryptionContextEquals"
 	}
-	return append(encryptionContext(pairs), fact{"kms:grantconstrainttype", kind})
+	return append(encryptionContext(pairs), Fact{"kms:grantconstrainttype", kind})
 }
 
-func createGrant(r *request, in *kms.CreateGrantInput) {
-	var operations []fact
+func createGrant(r *Request, in *kms.CreateGrantInput) {
+	var operations []Fact
 	for _, op := range in.Operations {
-		operations = append(operations, fact{"kms:grantoperations", string(op)})
+		operations = append(operations, Fact{"kms:grantoperations", string(op)})
 	}
-	constraints := valueOf(in.Constraints)
-	r.need(r.customerKey(in.KeyId), operations, notForResource(),
-		key("kms:granteeprincipal", r.grantPrincipal(in.GranteePrincipal)...),
-		key("kms:retiringprincipal", r.grantPrincipal(in.RetiringPrincipal)...),
+	constraints := ValueOf(in.Constraints)
+	r.Need(r.CustomerKey(in.KeyId), operations, notForResource(),
+		Key("kms:granteeprincipal", r.grantPrincipal(in.GranteePrincipal)...),
+		Key("kms:retiringprincipal", r.grantPrincipal(in.RetiringPrincipal)...),
 		constraintKeys(constraints.EncryptionContextEquals, true),
 		constraintKeys(constraints.EncryptionContextSubset, false))
 }
 
 // grantPrincipal returns the account's ARN for its id, so that the short form does not get around a Deny.
-func (r *request) grantPrincipal(name *string) []string {
-	if aws.ToString(name) == r.caller.Account {
-		return []string{principal.RootARN(r.caller.Account)}
+func (r *Request) grantPrincipal(name *string) []string {
+	if aws.ToString(name) == r.Caller.Account {
+		return []string{principal.RootARN(r.Caller.Account)}
 	}
-	return given(name)
+	return Given(name)
 }
 
-func listGrants(r *request, in *kms.ListGrantsInput) {
-	r.need(r.customerKey(in.KeyId), notForResource())
+func listGrants(r *Request, in *kms.ListGrantsInput) {
+	r.Need(r.CustomerKey(in.KeyId), notForResource())
 }
 
-func revokeGrant(r *request, in *kms.RevokeGrantInput) {
-	r.need(r.customerKey(in.KeyId), notForResource())
+func revokeGrant(r *Request, in *kms.RevokeGrantInput) {
+	r.Need(r.CustomerKey(in.KeyId), notForResource())
 }
 
-func retireGrant(r *request, in *kms.RetireGrantInput) {
+func retireGrant(r *Request, in *kms.RetireGrantInput) {
 	name, id := in.KeyId, aws.ToString(in.GrantId)
 	if keyID, grantID, ok := fsm.ParseGrantToken(aws.ToString(in.GrantToken)); ok {
 		name, id = aws.String(string(keyID)), grantID
 	}
-	x := r.customerKey(name)
+	x := r.CustomerKey(name)
 	var g fsm.KeyGrant
-	if x.found {
-		g, _ = fsm.KeyGrants.Get(r.view, fsm.KeyGrantKey(fsm.CustomerKeyID(lastOf(x.arn)), id))
+	if x.Found {
+		g, _ = fsm.KeyGrants.Get(r.View, fsm.KeyGrantKey(fsm.CustomerKeyID(LastOf(x.ARN)), id))
 	}
-	r.need(x, constraintKeys(g.Context, g.Exact))
+	r.Need(x, constraintKeys(g.Context, g.Exact))
 	r.out[len(r.out)-1].Grant = g.ID
 }

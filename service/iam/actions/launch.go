@@ -16,77 +16,77 @@ import (
 )
 
 // runInstances needs the operation's action on all that a launch makes and uses, so that a policy can limit each by itself.
-func runInstances(r *request, in *sdk.RunInstancesInput) {
+func runInstances(r *Request, in *sdk.RunInstancesInput) {
 	tags := in.TagSpecifications
 	zone, vpc := r.launchZone(in), r.vpcKeys(r.launchSubnet(in))
-	subnets, groups := given(in.SubnetId), in.SecurityGroupIds
+	subnets, groups := Given(in.SubnetId), in.SecurityGroupIds
 	var snapshots []string
 	for _, x := range in.NetworkInterfaces {
-		subnets, groups = append(subnets, given(x.SubnetId)...), append(slices.Clip(groups), x.Groups...)
+		subnets, groups = append(subnets, Given(x.SubnetId)...), append(slices.Clip(groups), x.Groups...)
 	}
 	for _, m := range in.BlockDeviceMappings {
-		snapshots = append(snapshots, given(valueOf(m.Ebs).SnapshotId)...)
+		snapshots = append(snapshots, Given(ValueOf(m.Ebs).SnapshotId)...)
 	}
 
-	var together []fact
+	var together []Fact
 	for _, x := range r.placementGroups(in.Placement) {
-		together = append(together, fact{"ec2:placementgroup", x.arn})
+		together = append(together, Fact{"ec2:placementgroup", x.ARN})
 	}
-	r.need(r.any("instance"), zone, together, r.instanceKeys(in), tagsFor("instance", tags))
-	r.need(r.one("image", in.ImageId))
+	r.Need(r.AnyEC2("instance"), zone, together, r.instanceKeys(in), tagsFor("instance", tags))
+	r.Need(r.EC2("image", in.ImageId))
 	r.needInterfaces(in, zone)
 	for _, volume := range r.launchedVolumes(in, zone) {
-		r.need(volume, tagsFor("volume", tags))
+		r.Need(volume, tagsFor("volume", tags))
 	}
 	if len(subnets) == 0 {
-		r.need(r.any("subnet"), zone, vpc)
+		r.Need(r.AnyEC2("subnet"), zone, vpc)
 	}
-	r.needEach("subnet", subnets)
-	r.needEach("security-group", groups)
+	r.NeedEach("subnet", subnets)
+	r.NeedEach("security-group", groups)
 	for _, name := range in.SecurityGroups {
-		r.need(r.groupNamed(r.vpcOf(in.SubnetId), name))
+		r.Need(r.groupNamed(r.vpcOf(in.SubnetId), name))
 	}
 	if len(groups)+len(in.SecurityGroups) == 0 {
-		r.need(r.any("security-group"), vpc)
+		r.Need(r.AnyEC2("security-group"), vpc)
 	}
-	r.needEach("key-pair", given(in.KeyName))
-	r.needEach("snapshot", snapshots)
+	r.NeedEach("key-pair", Given(in.KeyName))
+	r.NeedEach("snapshot", snapshots)
 	for _, x := range r.placementGroups(in.Placement) {
-		r.need(x)
+		r.Need(x)
 	}
-	reservation := valueOf(valueOf(in.CapacityReservationSpecification).CapacityReservationTarget)
-	r.needEach("capacity-reservation", given(reservation.CapacityReservationId))
+	reservation := ValueOf(ValueOf(in.CapacityReservationSpecification).CapacityReservationTarget)
+	r.NeedEach("capacity-reservation", Given(reservation.CapacityReservationId))
 	if spot := tagsFor("spot-instances-request", tags); spot != nil { // AWS checks the request only if it has tags
-		r.need(r.any("spot-instances-request"), spot)
+		r.Need(r.AnyEC2("spot-instances-request"), spot)
 	}
-	r.needRole(in.IamInstanceProfile, r.any("instance"))
+	r.NeedRole(in.IamInstanceProfile, r.AnyEC2("instance"))
 	r.needTagging(tags)
 }
 
 // placementGroups returns the placement group of a launch, which it names by its name or by its id.
-func (r *request) placementGroups(p *types.Placement) (out []target) {
-	if name := valueOf(p).GroupName; aws.ToString(name) != "" {
-		out = append(out, r.one("placement-group", name))
+func (r *Request) placementGroups(p *types.Placement) (out []Target) {
+	if name := ValueOf(p).GroupName; aws.ToString(name) != "" {
+		out = append(out, r.EC2("placement-group", name))
 	}
-	if id := valueOf(p).GroupId; aws.ToString(id) != "" {
+	if id := ValueOf(p).GroupId; aws.ToString(id) != "" {
 		out = append(out, r.needs.kind("ec2", "placement-group").byID(r.env, *id))
 	}
 	return out
 }
 
 // instanceKeys returns the condition keys of the instances of a launch.
-func (r *request) instanceKeys(in *sdk.RunInstancesInput) []fact {
-	image := r.image(in.ImageId)
+func (r *Request) instanceKeys(in *sdk.RunInstancesInput) []Fact {
+	image := r.Image(in.ImageId)
 	return slices.Concat(
-		key("ec2:instancetype", cmp.Or(string(in.InstanceType), launchtemplate.DefaultType(image.Arch))),
-		key("ec2:instanceprofile", r.profileARN(in.IamInstanceProfile)...),
-		key("ec2:rootdevicetype", "ebs"),
-		key("ec2:tenancy", cmp.Or(string(valueOf(in.Placement).Tenancy), "default")),
-		key("ec2:ebsoptimized", given(cmp.Or(in.EbsOptimized, aws.Bool(false)))...),
-		key("ec2:instancemarkettype", marketType(launchtemplate.IsSpot(in))),
-		key("ec2:instanceautorecovery", cmp.Or(string(valueOf(in.MaintenanceOptions).AutoRecovery), "default")),
-		key("ec2:instancebandwidthweighting", cmp.Or(string(valueOf(in.NetworkPerformanceOptions).BandwidthWeighting), "default")),
-		r.metadataKeys(image, valueOf(in.MetadataOptions)),
+		Key("ec2:instancetype", cmp.Or(string(in.InstanceType), launchtemplate.DefaultType(image.Arch))),
+		Key("ec2:instanceprofile", r.profileARN(in.IamInstanceProfile)...),
+		Key("ec2:rootdevicetype", "ebs"),
+		Key("ec2:tenancy", cmp.Or(string(ValueOf(in.Placement).Tenancy), "default")),
+		Key("ec2:ebsoptimized", Given(cmp.Or(in.EbsOptimized, aws.Bool(false)))...),
+		Key("ec2:instancemarkettype", marketType(launchtemplate.IsSpot(in))),
+		Key("ec2:instanceautorecovery", cmp.Or(string(ValueOf(in.MaintenanceOptions).AutoRecovery), "default")),
+		Key("ec2:instancebandwidthweighting", cmp.Or(string(ValueOf(in.NetworkPerformanceOptions).BandwidthWeighting), "default")),
+		r.MetadataKeys(image, ValueOf(in.MetadataOptions)),
 	)
 }
 
@@ -97,18 +97,18 @@ func marketType(spot bool) string {
 	return "on-demand"
 }
 
-// metadataKeys returns the metadata options of new instances: those of the request, of the account or of the image.
-func (r *request) metadataKeys(image fsm.Image, in types.InstanceMetadataOptionsRequest) []fact {
+// MetadataKeys returns the metadata options of new instances: those of the request, of the account or of the image.
+func (r *Request) MetadataKeys(image fsm.Image, in types.InstanceMetadataOptionsRequest) []Fact {
 	var account fsm.EC2Settings
-	if r.view != nil {
-		account, _ = fsm.EC2SettingsOf.Get(r.view, r.account())
+	if r.View != nil {
+		account, _ = fsm.EC2SettingsOf.Get(r.View, r.Account())
 	}
 	tokens, hops := "optional", int32(1)
 	if image.TokensOnly {
 		tokens, hops = "required", 2
 	}
 	hops = cmp.Or(aws.ToInt32(in.HttpPutResponseHopLimit), account.MetadataHops, hops)
-	return []fact{
+	return []Fact{
 		{"ec2:metadatahttpendpoint", cmp.Or(string(in.HttpEndpoint), account.MetadataEndpoint, "enabled")},
 		{"ec2:metadatahttptokens", cmp.Or(string(in.HttpTokens), account.MetadataTokens, tokens)},
 		{"ec2:instancemetadatatags", cmp.Or(string(in.InstanceMetadataTags), account.MetadataTags, "disabled")},
@@ -117,11 +117,11 @@ func (r *request) metadataKeys(image fsm.Image, in types.InstanceMetadataOptions
 }
 
 // launchSubnet returns the subnet that a launch names, itself or by a network interface; nil for a default subnet.
-func (r *request) launchSubnet(in *sdk.RunInstancesInput) *string {
+func (r *Request) launchSubnet(in *sdk.RunInstancesInput) *string {
 	for _, x := range in.NetworkInterfaces {
-		if r.view != nil {
-			nic, _ := fsm.Interfaces.Get(r.view, fsm.InterfaceID(aws.ToString(x.NetworkInterfaceId)))
-			if nic.Account == r.account() {
+		if r.View != nil {
+			nic, _ := fsm.Interfaces.Get(r.View, fsm.InterfaceID(aws.ToString(x.NetworkInterfaceId)))
+			if nic.Account == r.Account() {
 				return aws.String(string(nic.Subnet))
 			}
 		}
@@ -133,21 +133,21 @@ func (r *request) launchSubnet(in *sdk.RunInstancesInput) *string {
 }
 
 // launchZone returns the Availability Zone of a launch. Without a placement or a subnet it is chosen later.
-func (r *request) launchZone(in *sdk.RunInstancesInput) []fact {
-	p := valueOf(in.Placement)
+func (r *Request) launchZone(in *sdk.RunInstancesInput) []Fact {
+	p := ValueOf(in.Placement)
 	zone := cmp.Or(aws.ToString(p.AvailabilityZone), aws.ToString(p.AvailabilityZoneId))
 	if subnet, ok := r.subnet(r.launchSubnet(in)); ok {
 		zone = subnet.Zone // a group's subnets and zones override the zone of its template
-	} else if len(r.zones) > 0 {
-		return key("ec2:availabilityzone", r.zones...)
+	} else if len(r.Zones) > 0 {
+		return Key("ec2:availabilityzone", r.Zones...)
 	}
-	return key("ec2:availabilityzone", cmp.Or(zone, principal.Undecided))
+	return Key("ec2:availabilityzone", cmp.Or(zone, principal.Undecided))
 }
 
-// image returns an image that the account may launch, or an empty one.
-func (r *request) image(id *string) fsm.Image {
-	if r.view != nil {
-		if x, _ := fsm.Images.Get(r.view, fsm.ImageID(aws.ToString(id))); x.LaunchableBy(r.account()) {
+// Image returns an image that the account may launch, or an empty one.
+func (r *Request) Image(id *string) fsm.Image {
+	if r.View != nil {
+		if x, _ := fsm.Images.Get(r.View, fsm.ImageID(aws.ToString(id))); x.LaunchableBy(r.Account()) {
 			return x
 		}
 	}
@@ -156,47 +156,47 @@ func (r *request) image(id *string) fsm.Image {
 
 // needInterfaces adds the network interfaces of a launch: those that the request describes, or the one that each instance has
 // anyway.
-func (r *request) needInterfaces(in *sdk.RunInstancesInput, zone []fact) {
+func (r *Request) needInterfaces(in *sdk.RunInstancesInput, zone []Fact) {
 	described := in.NetworkInterfaces
 	if len(described) == 0 {
 		described = make([]types.InstanceNetworkInterfaceSpecification, 1)
 	}
 	for _, x := range described {
 		subnet := cmp.Or(x.SubnetId, in.SubnetId)
-		public := given(x.AssociatePublicIpAddress)
+		public := Given(x.AssociatePublicIpAddress)
 		if s, ok := r.subnet(subnet); public == nil && x.NetworkInterfaceId == nil && len(described) == 1 {
 			public = []string{strconv.FormatBool(!ok || s.MapsPublic())} // default subnets assign one
 		}
 		vpc := r.vpcKeys(cmp.Or(subnet, r.launchSubnet(in)))
-		r.need(r.one("network-interface", x.NetworkInterfaceId), zone, vpc, tagsFor("network-interface", in.TagSpecifications),
-			key("ec2:subnet", r.arnOf("subnet", subnet)...),
-			key("ec2:associatepublicipaddress", public...))
+		r.Need(r.EC2("network-interface", x.NetworkInterfaceId), zone, vpc, tagsFor("network-interface", in.TagSpecifications),
+			Key("ec2:subnet", r.arnOf("subnet", subnet)...),
+			Key("ec2:associatepublicipaddress", public...))
 	}
 }
 
 // launchedVolumes returns the volumes that a launch makes, with the condition keys that they have once they exist. An image that
 // the account may not launch has no volumes, and a launch of which no volume is known needs the permission for any.
-func (r *request) launchedVolumes(in *sdk.RunInstancesInput, zone []fact) []target {
-	var out []target
+func (r *Request) launchedVolumes(in *sdk.RunInstancesInput, zone []Fact) []Target {
+	var out []Target
 	for _, v := range r.blockDevices(in) {
 		var made fsm.Volume
 		v.Fill(&made)
-		x := r.any("volume")
-		x.facts, x.more = volumeFacts(made, v.Encrypted), zone
-		if r.op == "CreateFleet" { // RunInstances does not have this key in AWS
-			x.more = slices.Concat(zone, r.volumeKey(&v.Key))
+		x := r.AnyEC2("volume")
+		x.Facts, x.More = volumeFacts(made, v.Encrypted), zone
+		if r.Op == "CreateFleet" { // RunInstances does not have this key in AWS
+			x.More = slices.Concat(zone, r.volumeKey(&v.Key))
 		}
 		out = append(out, x)
 	}
 	if len(out) == 0 {
-		return []target{r.any("volume")}
+		return []Target{r.AnyEC2("volume")}
 	}
 	return out
 }
 
-func (r *request) blockDevices(in *sdk.RunInstancesInput) []blockdevice.Volume {
-	if r.view == nil {
+func (r *Request) blockDevices(in *sdk.RunInstancesInput) []blockdevice.Volume {
+	if r.View == nil {
 		return nil
 	}
-	return blockdevice.OfLaunch(r.view, r.image(in.ImageId), in.BlockDeviceMappings, r.account())
+	return blockdevice.OfLaunch(r.View, r.Image(in.ImageId), in.BlockDeviceMappings, r.Account())
 }

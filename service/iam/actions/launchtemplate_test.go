@@ -9,6 +9,7 @@ import (
 
 	"hive/fsm"
 	"hive/fsm/fsmtest"
+	"hive/service/ssm/ssmfsm"
 )
 
 const templateID = "lt-0000000000000000a"
@@ -24,9 +25,9 @@ func described(t *testing.T, g *fsmtest.Group) {
 		fsm.LaunchTemplateVersions.Save(d, version.Key(), version)
 		d.Tag(mine, templateID, []fsm.Tag{{Key: "Env", Value: "prod"}})
 		fsm.ImageAliases.Save(d, "/aws/service/x", fsm.ImageAlias{Name: "/aws/service/x", Image: publicID})
-		value := fsm.ParameterVersion{Parameter: "param-1", Number: 1, Type: "String", Value: imageID}
-		fsm.Parameters.Save(d, fsm.ParameterKey(mine, "/my/image"), fsm.Parameter{ID: "param-1", Account: mine, Name: "/my/image", Version: 1, Tags: []fsm.Tag{{Key: "Env", Value: "prod"}}})
-		fsm.ParameterVersions.Save(d, value.Key(), value)
+		value := ssmfsm.ParameterVersion{Parameter: "param-1", Number: 1, Type: "String", Value: imageID}
+		ssmfsm.Parameters.Save(d, ssmfsm.ParameterKey(mine, "/my/image"), ssmfsm.Parameter{ID: "param-1", Account: mine, Name: "/my/image", Version: 1, Tags: []fsm.Tag{{Key: "Env", Value: "prod"}}})
+		ssmfsm.ParameterVersions.Save(d, value.Key(), value)
 		cmd = d.Command()
 		return nil
 	})

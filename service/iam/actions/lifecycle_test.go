@@ -6,6 +6,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/dlm"
 
 	"hive/fsm"
+	"hive/service/dlm/dlmfsm"
 )
 
 func TestALifecyclePolicyNeedsItsRole(t *testing.T) {
@@ -13,7 +14,7 @@ func TestALifecyclePolicyNeedsItsRole(t *testing.T) {
 	var cmd fsm.Command
 	if err := g.View(func(v *fsm.View) error {
 		d := fsm.NewDraft(v)
-		fsm.SnapshotPolicies.Save(d, "policy-1", fsm.SnapshotPolicy{ID: "policy-1", Account: mine, Tags: []fsm.Tag{{Key: "Env", Value: "prod"}}})
+		dlmfsm.SnapshotPolicies.Save(d, "policy-1", dlmfsm.SnapshotPolicy{ID: "policy-1", Account: mine, Tags: []fsm.Tag{{Key: "Env", Value: "prod"}}})
 		cmd = d.Command()
 		return nil
 	}); err != nil {

@@ -4,20 +4,21 @@ import (
 	"hive/awsd/auth/principal"
 )
 
-// linkedRole returns the default service-linked role of a service. It has a name if it exists.
-func (e *env) linkedRole(service string) target {
-	x := e.needs.kind("iam", "role").exactly(e, principal.LinkedRoleARN(e.caller.Account, service))
-	x.more = key("iam:awsservicename", service)
+// LinkedRole returns the default service-linked role of a service. It has a name if it exists.
+func (e *env) LinkedRole(service string) Target {
+	x := e.needs.kind("iam", "role").exactly(e, principal.LinkedRoleARN(e.Caller.Account, service))
+	x.More = Key("iam:awsservicename", service)
 	return x
 }
 
-func (r *request) needLinkedRole(service string) {
-	r.needAction("iam:CreateServiceLinkedRole", r.linkedRole(service))
+// NeedLinkedRole adds the permission to create the default service-linked role of a service.
+func (r *Request) NeedLinkedRole(service string) {
+	r.NeedAction("iam:CreateServiceLinkedRole", r.LinkedRole(service))
 }
 
 // missingLinkedRole appends the service-linked role that a request creates if it is missing: role.linked('SERVICE').
-func missingLinkedRole(t *targets, e *env, dst []target) []target {
-	if x := e.linkedRole(t.arg(e, 0)); x.name == "" {
+func missingLinkedRole(t *targets, e *env, dst []Target) []Target {
+	if x := e.LinkedRole(t.arg(e, 0)); x.Name == "" {
 		return append(dst, x)
 	}
 	return dst

@@ -20,7 +20,8 @@ type Needs struct {
 	region   string
 	view     func(func(*fsm.View) error) error
 	all      *catalogue
-	kinds    map[*resource]*kind
+	own      map[string]*Rules // by signing name
+	kinds    map[*resource]*Kind
 	regional map[string]map[string][]string // by prefix of actions: the condition key that has the region, as a context
 	ops      map[string]map[string]*operation
 }
@@ -32,22 +33,25 @@ type operation struct {
 }
 
 // New reads the rows for a region. The paths of IAM's entities and the tags of resources are looked up in the control group's
-// state, which view reads.
-func New(region string, view func(func(*fsm.View) error) error) *Needs {
-	n, err := build(region, view)
+// state, which view reads. own must have the Rules of each service that will be asked about.
+func New(region string, view func(func(*fsm.View) error) error, own ...*Rules) *Needs {
+	n, err := build(region, view, own)
 	if err != nil {
 		panic("actions: " + err.Error()) // the files are a part of the program, and a test reads them
 	}
 	return n
 }
 
-func build(region string, view func(func(*fsm.View) error) error) (*Needs, error) {
+func build(region string, view func(func(*fsm.View) error) error, own []*Rules) (*Needs, error) {
 	all, err := parsed()
 	if err != nil {
 		return nil, err
 	}
-	n := &Needs{region: region, view: view, all: all, kinds: map[*resource]*kind{}, ops: map[string]map[string]*operation{},
-		regional: map[string]map[string][]string{}}
+	n := &Needs{region: region, view: view, all: all, kinds: map[*resource]*Kind{}, ops: map[string]map[string]*operation{},
+		regional: map[string]map[string][]string{}, own: map[string]*Rules{}}
+	for _, r := range own {
+		n.own[r.Service] = r
+	}
 	for name, s := range all.services {
 		if s.region != "" {
 			n.regional[s.prefix] = map[string][]string{strings.ToLower(s.region): {region}}
@@ -73,13 +77,16 @@ func (n *Needs) addKinds(s *service) error {
 		if err != nil {
 			return err
 		}
+		if own := n.own[s.name]; own != nil {
+			k.find = own.Finders[r.name]
+		}
 		n.kinds[r] = k
 	}
 	return nil
 }
 
 // kind returns a service's type of resource by name; nil when there is none.
-func (n *Needs) kind(service, name string) *kind {
+func (n *Needs) kind(service, name string) *Kind {
 	return n.kinds[n.all.services[service].resources[name]]
 }
 
@@ -140,7 +147,7 @@ func (n *Needs) of(o *operation, c *principal.Caller, input any) []protocol.Acce
 	if p.fixed != nil {
 		return p.fixed
 	}
-	e := &env{needs: n, caller: c, op: o.row.Operation, in: v.Elem()}
+	e := &env{needs: n, Caller: c, Op: o.row.Operation, in: v.Elem()}
 	if !p.byRecord {
 		return p.run(e)
 	}
@@ -151,12 +158,12 @@ func (n *Needs) of(o *operation, c *principal.Caller, input any) []protocol.Acce
 func (n *Needs) inState(p *program, e *env) []protocol.Access {
 	var out []protocol.Access
 	err := n.view(func(v *fsm.View) error {
-		e.view = v
+		e.View = v
 		out = p.run(e)
 		return nil
 	})
 	if err != nil {
-		e.view = nil
+		e.View = nil
 		return p.run(e)
 	}
 	return out

@@ -7,33 +7,33 @@ import (
 )
 
 // deleteObjects needs the permission on each object, and on each version another.
-func deleteObjects(r *request, in *s3.DeleteObjectsInput) {
-	var objects []target
-	for _, o := range valueOf(in.Delete).Objects {
+func deleteObjects(r *Request, in *s3.DeleteObjectsInput) {
+	var objects []Target
+	for _, o := range ValueOf(in.Delete).Objects {
 		x := r.needs.kind("s3", "object").object(r.env, aws.ToString(in.Bucket), aws.ToString(o.Key), aws.ToString(o.VersionId))
-		x.more = append(x.more, key("s3:if-match", given(o.ETag)...)...)
+		x.More = append(x.More, Key("s3:if-match", Given(o.ETag)...)...)
 		objects = append(objects, x)
 	}
 	for _, x := range objects {
 		if x.versioned {
-			r.needAction("s3:DeleteObjectVersion", x)
+			r.NeedAction("s3:DeleteObjectVersion", x)
 		} else {
-			r.needAction("s3:DeleteObject", x)
+			r.NeedAction("s3:DeleteObject", x)
 		}
 	}
 	if aws.ToBool(in.BypassGovernanceRetention) {
 		for _, x := range objects {
-			r.needAction("s3:BypassGovernanceRetention", x)
+			r.NeedAction("s3:BypassGovernanceRetention", x)
 		}
 	}
 }
 
-func updateObjectEncryption(r *request, in *s3.UpdateObjectEncryptionInput) {
-	var keys []fact
+func updateObjectEncryption(r *Request, in *s3.UpdateObjectEncryptionInput) {
+	var keys []Fact
 	if to, ok := in.ObjectEncryption.(*types.ObjectEncryptionMemberSSEKMS); ok {
-		keys = append(key("s3:x-amz-server-side-encryption", "aws:kms"),
-			key("s3:x-amz-server-side-encryption-aws-kms-key-id", given(to.Value.KMSKeyArn)...)...)
+		keys = append(Key("s3:x-amz-server-side-encryption", "aws:kms"),
+			Key("s3:x-amz-server-side-encryption-aws-kms-key-id", Given(to.Value.KMSKeyArn)...)...)
 	}
-	r.need(r.needs.kind("s3", "object").object(r.env, aws.ToString(in.Bucket), aws.ToString(in.Key), ""), keys)
+	r.Need(r.needs.kind("s3", "object").object(r.env, aws.ToString(in.Bucket), aws.ToString(in.Key), ""), keys)
 	r.out[0].ObjectTags = true
 }

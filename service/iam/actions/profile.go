@@ -8,66 +8,66 @@ import (
 	"hive/fsm"
 )
 
-func associateProfile(r *request, in *sdk.AssociateIamInstanceProfileInput) {
-	instance := r.one("instance", in.InstanceId)
-	r.need(instance, key("ec2:newinstanceprofile", r.profileARN(in.IamInstanceProfile)...))
-	r.needRole(in.IamInstanceProfile, instance)
+func associateProfile(r *Request, in *sdk.AssociateIamInstanceProfileInput) {
+	instance := r.EC2("instance", in.InstanceId)
+	r.Need(instance, Key("ec2:newinstanceprofile", r.profileARN(in.IamInstanceProfile)...))
+	r.NeedRole(in.IamInstanceProfile, instance)
 }
 
-func replaceProfile(r *request, in *sdk.ReplaceIamInstanceProfileAssociationInput) {
+func replaceProfile(r *Request, in *sdk.ReplaceIamInstanceProfileAssociationInput) {
 	instance := r.associated(in.AssociationId)
-	r.need(instance, key("ec2:newinstanceprofile", r.profileARN(in.IamInstanceProfile)...))
-	r.needRole(in.IamInstanceProfile, instance)
+	r.Need(instance, Key("ec2:newinstanceprofile", r.profileARN(in.IamInstanceProfile)...))
+	r.NeedRole(in.IamInstanceProfile, instance)
 }
 
-func disassociateProfile(r *request, in *sdk.DisassociateIamInstanceProfileInput) {
-	r.need(r.associated(in.AssociationId))
+func disassociateProfile(r *Request, in *sdk.DisassociateIamInstanceProfileInput) {
+	r.Need(r.associated(in.AssociationId))
 }
 
 // associated returns the account's instance of an instance profile association; any when there is none.
-func (r *request) associated(id *string) target {
-	if r.view != nil {
-		for name, i := range fsm.Instances.By(r.view, fsm.ByAssociation, aws.ToString(id)) {
-			if i.Account == r.account() {
-				return r.one("instance", (*string)(&name))
+func (r *Request) associated(id *string) Target {
+	if r.View != nil {
+		for name, i := range fsm.Instances.By(r.View, fsm.ByAssociation, aws.ToString(id)) {
+			if i.Account == r.Account() {
+				return r.EC2("instance", (*string)(&name))
 			}
 		}
 	}
-	return r.any("instance")
+	return r.AnyEC2("instance")
 }
 
 // profileARN returns the ARN of the instance profile that a request names, if any.
-func (r *request) profileARN(spec *types.IamInstanceProfileSpecification) []string {
-	switch p := valueOf(spec); {
+func (r *Request) profileARN(spec *types.IamInstanceProfileSpecification) []string {
+	switch p := ValueOf(spec); {
 	case p.Arn != nil:
 		return []string{*p.Arn}
 	case aws.ToString(p.Name) != "":
-		return []string{r.needs.kind("iam", "instance-profile").named(r.env, *p.Name).arn}
+		return []string{r.needs.kind("iam", "instance-profile").named(r.env, *p.Name).ARN}
 	}
 	return nil
 }
 
-// needRole adds that the caller may pass the role of an instance profile on to EC2.
-func (r *request) needRole(spec *types.IamInstanceProfileSpecification, instance target) {
-	for _, profile := range given(valueOf(spec).Arn, valueOf(spec).Name) {
-		r.needAction("iam:PassRole", r.roleOf(profile), key("iam:passedtoservice", "ec2.amazonaws.com"),
-			key("iam:associatedresourcearn", instance.arn))
+// NeedRole adds that the caller may pass the role of an instance profile on to EC2.
+func (r *Request) NeedRole(spec *types.IamInstanceProfileSpecification, instance Target) {
+	for _, profile := range Given(ValueOf(spec).Arn, ValueOf(spec).Name) {
+		r.NeedAction("iam:PassRole", r.roleOf(profile), Key("iam:passedtoservice", "ec2.amazonaws.com"),
+			Key("iam:associatedresourcearn", instance.ARN))
 	}
 }
 
 // roleOf returns the role of an instance profile, which is named by its ARN or its name. It is any role as long as the profile or
 // its role is not known here, because another node may know it.
-func (r *request) roleOf(profile string) target {
+func (r *Request) roleOf(profile string) Target {
 	role := r.needs.kind("iam", "role")
-	if r.view == nil {
+	if r.View == nil {
 		return role.any(r.env)
 	}
-	p, ok := fsm.InstanceProfileByARN(r.view, r.account(), profile)
+	p, ok := fsm.InstanceProfileByARN(r.View, r.Account(), profile)
 	if !ok {
-		p, ok = fsm.InstanceProfileByName(r.view, r.account(), profile)
+		p, ok = fsm.InstanceProfileByName(r.View, r.Account(), profile)
 	}
-	if x, found := fsm.RoleByID(r.view, r.account(), p.Role); ok && found {
-		return target{arn: x.ARN(), kind: role, record: recordOfRole(x)}
+	if x, found := fsm.RoleByID(r.View, r.Account(), p.Role); ok && found {
+		return Target{ARN: x.ARN(), Kind: role, Record: recordOfRole(x)}
 	}
 	return role.any(r.env)
 }

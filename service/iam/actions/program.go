@@ -14,7 +14,7 @@ import (
 type program struct {
 	row      *Row
 	in       reflect.Type             // the input struct
-	rule     func(r *request, in any) // instead of steps
+	rule     func(r *Request, in any) // instead of steps
 	steps    []step
 	byRecord bool              // it asks the state
 	fixed    []protocol.Access // of a row whose needs no input changes; shared
@@ -52,7 +52,7 @@ func (n *Needs) compile(row *Row, in reflect.Type) (*program, error) {
 	action := home.prefix + ":" + row.Operation
 	p := &program{row: row, in: in, fallback: protocol.Access{Action: action, Resource: "*", Context: n.everywhere(action)}}
 	if row.inGo {
-		rule := rules[row.Service+" "+row.Operation]
+		rule := n.ruleFor(row)
 		if rule.in != in {
 			return nil, fmt.Errorf("%s: the rule in Go is for %v, not for %v", row.Operation, rule.in, in)
 		}
@@ -118,7 +118,7 @@ func (b *builder) condition(text string) (*source, error) {
 // fix works out the needs of a row here when no input changes them.
 func (p *program) fix() {
 	for _, s := range p.steps {
-		if s.targets.kind != nil || len(s.targets.args) > 0 || len(s.keys)+len(s.tags)+len(s.attributes) > 0 || s.when != nil {
+		if s.targets.Kind != nil || len(s.targets.args) > 0 || len(s.keys)+len(s.tags)+len(s.attributes) > 0 || s.when != nil {
 			return
 		}
 	}
@@ -132,7 +132,7 @@ func (p *program) fix() {
 func (p *program) run(e *env) []protocol.Access {
 	out := make([]protocol.Access, 0, len(p.steps))
 	if p.rule != nil {
-		r := &request{env: e, action: p.fallback.Action}
+		r := &Request{env: e, Action: p.fallback.Action}
 		p.rule(r, e.in.Addr().Interface())
 		out = r.out
 	}
@@ -150,13 +150,13 @@ func (s *step) add(out []protocol.Access, e *env) []protocol.Access {
 	if s.when != nil && !s.when.there(e) {
 		return out
 	}
-	var room [2]target
+	var room [2]Target
 	for _, t := range s.targets.each(e, room[:0]) {
-		a := protocol.Access{Action: s.action, Resource: t.arn, ObjectTags: s.existing, Source: t.source}
+		a := protocol.Access{Action: s.action, Resource: t.ARN, ObjectTags: s.existing, Source: t.source}
 		if t.versioned && s.versioned != "" {
 			a.Action = s.versioned
 		}
-		var room [8]fact
+		var room [8]Fact
 		a.Context = e.context(s.base, &t, s.given(room[:0], e, &t))
 		out = append(out, a)
 	}
@@ -164,10 +164,10 @@ func (s *step) add(out []protocol.Access, e *env) []protocol.Access {
 }
 
 // given appends the condition keys that the request gives to a need on one resource.
-func (s *step) given(dst []fact, e *env, t *target) []fact {
+func (s *step) given(dst []Fact, e *env, t *Target) []Fact {
 	for i := range s.keys {
 		for _, v := range s.keys[i].from.values(e, t.boundary) {
-			dst = append(dst, fact{s.keys[i].name, v})
+			dst = append(dst, Fact{s.keys[i].name, v})
 		}
 	}
 	for i := range s.tags {
@@ -178,26 +178,26 @@ func (s *step) given(dst []fact, e *env, t *target) []fact {
 
 // context returns the condition keys of a need on one resource: those of every request, those that this one gives, and those
 // that the resource's record has and the request does not give.
-func (e *env) context(base map[string][]string, t *target, given []fact) map[string][]string {
-	hasID := t.kind != nil && t.kind.key != "" && (t.found || lastOf(t.arn) == "*")
-	if !hasID && len(given)+len(t.more)+len(t.facts)+len(t.lists)+len(t.tags) == 0 {
+func (e *env) context(base map[string][]string, t *Target, given []Fact) map[string][]string {
+	hasID := t.Kind != nil && t.Kind.key != "" && (t.Found || LastOf(t.ARN) == "*")
+	if !hasID && len(given)+len(t.More)+len(t.Facts)+len(t.lists)+len(t.Tags) == 0 {
 		return base
 	}
-	c := make(map[string][]string, len(base)+len(given)+len(t.more)+len(t.facts)+2*len(t.tags)+2)
+	c := make(map[string][]string, len(base)+len(given)+len(t.More)+len(t.Facts)+2*len(t.Tags)+2)
 	maps.Copy(c, base)
-	for _, facts := range [...][]fact{given, t.more, t.lists} {
+	for _, facts := range [...][]Fact{given, t.More, t.lists} {
 		for _, f := range facts {
-			c[f.key] = append(c[f.key], f.value)
+			c[f.Key] = append(c[f.Key], f.Value)
 		}
 	}
-	for _, f := range t.facts {
-		if c[f.key] == nil {
-			c[f.key] = []string{e.needs.inPlace(e.caller.Account, f.value)}
+	for _, f := range t.Facts {
+		if c[f.Key] == nil {
+			c[f.Key] = []string{e.needs.inPlace(e.Caller.Account, f.Value)}
 		}
 	}
 	e.needs.resourceTags(c, t)
 	if hasID { // "*" for a new resource, as in AWS
-		c[t.kind.key] = []string{lastOf(t.arn)}
+		c[t.Kind.key] = []string{LastOf(t.ARN)}
 	}
 	for i, zone := range c["ec2:availabilityzone"] {
 		c["ec2:availabilityzone"][i] = e.needs.zoneName(zone)
@@ -217,12 +217,12 @@ func (n *Needs) zoneName(zone string) string {
 }
 
 // resourceTags adds the tags of a resource as aws:ResourceTag, and as the service's own key where it has one.
-func (n *Needs) resourceTags(c map[string][]string, t *target) {
-	for _, tag := range t.tags {
+func (n *Needs) resourceTags(c map[string][]string, t *Target) {
+	for _, tag := range t.Tags {
 		key := strings.ToLower(tag.Key)
 		c["aws:resourcetag/"+key] = append(c["aws:resourcetag/"+key], tag.Value)
-		if t.kind != nil && t.kind.tagKey != "" {
-			c[t.kind.tagKey+key] = append(c[t.kind.tagKey+key], tag.Value)
+		if t.Kind != nil && t.Kind.tagKey != "" {
+			c[t.Kind.tagKey+key] = append(c[t.Kind.tagKey+key], tag.Value)
 		}
 	}
 }

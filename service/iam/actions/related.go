@@ -9,13 +9,13 @@ import (
 
 // related appends the resources of a type of EC2 that the arguments name, also by an association, an attachment or a
 // public address: TYPE.of(Member[,Member]).
-func related(t *targets, e *env, dst []target) []target {
+func related(t *targets, e *env, dst []Target) []Target {
 	before := len(dst)
 	for i := range t.args {
 		for _, name := range t.args[i].values(e, "") {
-			for _, id := range e.behind(lastOf(name)) {
-				if prefixOf(id) == t.kind.id {
-					dst = append(dst, t.kind.named(e, id))
+			for _, id := range e.behind(LastOf(name)) {
+				if prefixOf(id) == t.Kind.id {
+					dst = append(dst, t.Kind.named(e, id))
 				}
 			}
 		}
@@ -28,7 +28,7 @@ func prefixOf(id string) string { return id[:max(0, strings.LastIndexByte(id, '-
 
 // behind returns the ids of the resources that a name stands for, or else the name.
 func (e *env) behind(name string) []string {
-	if e.view == nil {
+	if e.View == nil {
 		return []string{name}
 	}
 	switch prefixOf(name) {
@@ -47,7 +47,7 @@ func (e *env) behind(name string) []string {
 }
 
 func (e *env) behindAddress(name string) []string {
-	for _, x := range fsm.Addresses.By(e.view, fsm.ByAccount, e.caller.Account) {
+	for _, x := range fsm.Addresses.By(e.View, fsm.ByAccount, e.Caller.Account) {
 		if name != "" && (x.Public == name || x.Association == name) {
 			return []string{string(x.ID), string(x.Interface)}
 		}
@@ -57,7 +57,7 @@ func (e *env) behindAddress(name string) []string {
 
 func (e *env) behindAttachment(id string) []string {
 	is := func(p fsm.InterfacePermission) bool { return p.ID == id }
-	for _, x := range fsm.Interfaces.By(e.view, fsm.ByAccount, e.caller.Account) {
+	for _, x := range fsm.Interfaces.By(e.View, fsm.ByAccount, e.Caller.Account) {
 		if x.AttachmentID() == id || slices.ContainsFunc(x.Permissions, is) {
 			return []string{string(x.ID), string(x.Instance)}
 		}
@@ -66,7 +66,7 @@ func (e *env) behindAttachment(id string) []string {
 }
 
 func (e *env) behindRouteAssociation(id string) []string {
-	for _, x := range fsm.RouteTables.By(e.view, fsm.ByAccount, e.caller.Account) {
+	for _, x := range fsm.RouteTables.By(e.View, fsm.ByAccount, e.Caller.Account) {
 		for _, a := range x.Associations {
 			if a.ID == id {
 				return []string{string(x.ID), string(a.Subnet), string(a.Gateway)}
@@ -77,7 +77,7 @@ func (e *env) behindRouteAssociation(id string) []string {
 }
 
 func (e *env) behindACLAssociation(id string) []string {
-	for _, x := range fsm.NetworkACLs.By(e.view, fsm.ByAccount, e.caller.Account) {
+	for _, x := range fsm.NetworkACLs.By(e.View, fsm.ByAccount, e.Caller.Account) {
 		for _, a := range x.Associations {
 			if a.ID == id {
 				return []string{string(a.Subnet)}
@@ -88,12 +88,12 @@ func (e *env) behindACLAssociation(id string) []string {
 }
 
 func (e *env) behindBlock(id string) []string {
-	for _, x := range fsm.Subnets.By(e.view, fsm.ByAccount, e.caller.Account) {
+	for _, x := range fsm.Subnets.By(e.View, fsm.ByAccount, e.Caller.Account) {
 		if x.Six != nil && x.Six.ID == id {
 			return []string{string(x.ID)}
 		}
 	}
-	for _, x := range fsm.VPCs.By(e.view, fsm.ByAccount, e.caller.Account) {
+	for _, x := range fsm.VPCs.By(e.View, fsm.ByAccount, e.Caller.Account) {
 		if slices.ContainsFunc(slices.Concat(x.Blocks, x.Six), func(b fsm.VPCBlock) bool { return b.ID == id }) {
 			return []string{string(x.ID)}
 		}

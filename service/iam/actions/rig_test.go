@@ -48,7 +48,7 @@ func newRig(t testing.TB) (*Needs, *fsmtest.Group) {
 	found(t, g)
 	people(t, g)
 	machines(t, g)
-	return New(region, g.View), g
+	return New(region, g.View, ServiceRules...), g
 }
 
 func must(t testing.TB, g *fsmtest.Group, cmds ...fsm.Command) {

@@ -11,38 +11,38 @@ import (
 )
 
 // byPath appends resources whose ids may follow a path, as in /hostedzone/Z123: TYPE.path(Member).
-func byPath(t *targets, e *env, dst []target) []target {
+func byPath(t *targets, e *env, dst []Target) []Target {
 	ids := t.args[0].values(e, "")
 	for _, id := range ids {
-		dst = append(dst, t.kind.named(e, lastOf(id)))
+		dst = append(dst, t.Kind.named(e, LastOf(id)))
 	}
 	return t.orAny(e, dst, len(ids))
 }
 
-func (r *request) hostedZone(id *string) target {
-	return r.needs.kind("route53", "hostedzone").named(r.env, lastOf(aws.ToString(id)))
+func (r *Request) HostedZone(id *string) Target {
+	return r.needs.kind("route53", "hostedzone").named(r.env, LastOf(aws.ToString(id)))
 }
 
-func changeRecordSets(r *request, in *route53.ChangeResourceRecordSetsInput) {
-	var keys []fact
-	for _, c := range valueOf(in.ChangeBatch).Changes {
-		set := valueOf(c.ResourceRecordSet)
-		keys = append(keys, recordChange(string(c.Action), string(set.Type), aws.ToString(set.Name))...)
+func changeRecordSets(r *Request, in *route53.ChangeResourceRecordSetsInput) {
+	var keys []Fact
+	for _, c := range ValueOf(in.ChangeBatch).Changes {
+		set := ValueOf(c.ResourceRecordSet)
+		keys = append(keys, RecordChange(string(c.Action), string(set.Type), aws.ToString(set.Name))...)
 	}
-	r.need(r.hostedZone(in.HostedZoneId), keys)
+	r.Need(r.HostedZone(in.HostedZoneId), keys)
 }
 
-func recordChange(action, kind, name string) []fact {
+func RecordChange(action, kind, name string) []Fact {
 	const prefix = "route53:changeresourcerecordsets"
-	return []fact{
+	return []Fact{
 		{prefix + "actions", action}, {prefix + "recordtypes", kind},
-		{prefix + "normalizedrecordnames", normalizedName(name)},
+		{prefix + "normalizedrecordnames", NormalizedName(name)},
 	}
 }
 
-// normalizedName returns a record's name as policies have it: in lower case, without the trailing dot, and with octal
+// NormalizedName returns a record's name as policies have it: in lower case, without the trailing dot, and with octal
 // escapes for exactly those characters that are not letters, digits, hyphens, underscores or separating dots.
-func normalizedName(name string) string {
+func NormalizedName(name string) string {
 	name = strings.ToLower(strings.TrimSuffix(name, "."))
 	var out strings.Builder
 	for i := 0; i < len(name); i++ {
@@ -64,39 +64,39 @@ func normalizedName(name string) string {
 	return out.String()
 }
 
-func zoneVPC(vpc *types.VPC) []fact {
+func zoneVPC(vpc *types.VPC) []Fact {
 	if vpc == nil {
 		return nil
 	}
-	return key("route53:vpcs", "VPCId="+aws.ToString(vpc.VPCId)+",VPCRegion="+string(vpc.VPCRegion))
+	return Key("route53:vpcs", "VPCId="+aws.ToString(vpc.VPCId)+",VPCRegion="+string(vpc.VPCRegion))
 }
 
 // needWithVPC adds the operation's action, and that Route 53 may look the VPC up for the caller.
-func (r *request) needWithVPC(x target, vpc *types.VPC) {
-	r.need(x, zoneVPC(vpc))
+func (r *Request) needWithVPC(x Target, vpc *types.VPC) {
+	r.Need(x, zoneVPC(vpc))
 	if vpc != nil {
-		r.needAction("ec2:DescribeVpcs", everything)
+		r.NeedAction("ec2:DescribeVpcs", Everything)
 	}
 }
 
-func createZone(r *request, in *route53.CreateHostedZoneInput) { r.needWithVPC(everything, in.VPC) }
+func createZone(r *Request, in *route53.CreateHostedZoneInput) { r.needWithVPC(Everything, in.VPC) }
 
-func associateZone(r *request, in *route53.AssociateVPCWithHostedZoneInput) {
-	r.needWithVPC(r.hostedZone(in.HostedZoneId), in.VPC)
+func associateZone(r *Request, in *route53.AssociateVPCWithHostedZoneInput) {
+	r.needWithVPC(r.HostedZone(in.HostedZoneId), in.VPC)
 }
 
-func disassociateZone(r *request, in *route53.DisassociateVPCFromHostedZoneInput) {
-	r.need(r.hostedZone(in.HostedZoneId), zoneVPC(in.VPC))
+func disassociateZone(r *Request, in *route53.DisassociateVPCFromHostedZoneInput) {
+	r.Need(r.HostedZone(in.HostedZoneId), zoneVPC(in.VPC))
 }
 
-func listZonesOfVPC(r *request, in *route53.ListHostedZonesByVPCInput) {
-	r.needWithVPC(everything, &types.VPC{VPCId: in.VPCId, VPCRegion: in.VPCRegion})
+func listZonesOfVPC(r *Request, in *route53.ListHostedZonesByVPCInput) {
+	r.needWithVPC(Everything, &types.VPC{VPCId: in.VPCId, VPCRegion: in.VPCRegion})
 }
 
-func authorizeVPC(r *request, in *route53.CreateVPCAssociationAuthorizationInput) {
-	r.need(r.hostedZone(in.HostedZoneId), zoneVPC(in.VPC))
+func authorizeVPC(r *Request, in *route53.CreateVPCAssociationAuthorizationInput) {
+	r.Need(r.HostedZone(in.HostedZoneId), zoneVPC(in.VPC))
 }
 
-func deauthorizeVPC(r *request, in *route53.DeleteVPCAssociationAuthorizationInput) {
-	r.need(r.hostedZone(in.HostedZoneId), zoneVPC(in.VPC))
+func deauthorizeVPC(r *Request, in *route53.DeleteVPCAssociationAuthorizationInput) {
+	r.Need(r.HostedZone(in.HostedZoneId), zoneVPC(in.VPC))
 }

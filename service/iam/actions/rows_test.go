@@ -1,13 +1,14 @@
 package actions
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 )
 
 func TestEveryRowCanBeRead(t *testing.T) {
-	if _, err := build("us-test-1", nil); err != nil {
+	if _, err := build("us-test-1", nil, ServiceRules); err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range Services() {
@@ -45,7 +46,13 @@ func TestLookupTellsOfEveryRow(t *testing.T) {
 
 func TestEveryRuleInGoHasARow(t *testing.T) {
 	n := New("us-test-1", nil)
-	for name := range rules {
+	names := slices.Collect(maps.Keys(rules))
+	for _, own := range ServiceRules {
+		for op := range own.Operations {
+			names = append(names, own.Service+" "+op)
+		}
+	}
+	for _, name := range names {
 		service, op, _ := strings.Cut(name, " ")
 		if row, _ := n.Row(service, op); !row.inGo {
 			t.Errorf("the row of %s does not say go", name)

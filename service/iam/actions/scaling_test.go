@@ -11,6 +11,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/service/autoscaling/scalingfsm"
 )
 
 // TestAScalingGroupNeedsWhatItWillLaunch holds that nobody can have a group launch what they may not launch themselves.
@@ -20,8 +21,8 @@ func TestAScalingGroupNeedsWhatItWillLaunch(t *testing.T) {
 	var cmd fsm.Command
 	if err := g.View(func(v *fsm.View) error {
 		d := fsm.NewDraft(v)
-		fsm.ScalingGroups.Save(d, fsm.ScalingGroupKey(mine, "web"), fsm.ScalingGroup{ID: "asg-1", Account: mine, Name: "web", Tags: []fsm.ScalingTag{{Tag: fsm.Tag{Key: "Env", Value: "prod"}}}})
-		fsm.ScalingMembers.Save(d, instanceID, fsm.ScalingMember{Instance: instanceID, Group: "asg-1", Account: mine, GroupName: "web"})
+		scalingfsm.ScalingGroups.Save(d, scalingfsm.ScalingGroupKey(mine, "web"), scalingfsm.ScalingGroup{ID: "asg-1", Account: mine, Name: "web", Tags: []scalingfsm.ScalingTag{{Tag: fsm.Tag{Key: "Env", Value: "prod"}}}})
+		scalingfsm.ScalingMembers.Save(d, instanceID, scalingfsm.ScalingMember{Instance: instanceID, Group: "asg-1", Account: mine, GroupName: "web"})
 		cmd = d.Command()
 		return nil
 	}); err != nil {
@@ -53,7 +54,7 @@ func TestAScalingGroupNeedsWhatItWillLaunch(t *testing.T) {
 func TestALaunchConfigurationNeedsItsRoleToBePassed(t *testing.T) {
 	needs, g := newRig(t)
 	decide(t, g, func(d *fsm.Draft) {
-		fsm.LaunchConfigurations.Save(d, fsm.LaunchConfigurationKey(mine, "web"), fsm.LaunchConfiguration{
+		scalingfsm.LaunchConfigurations.Save(d, scalingfsm.LaunchConfigurationKey(mine, "web"), scalingfsm.LaunchConfiguration{
 			ID: "lc-1", Account: mine, Name: "web", Definition: []byte(`{"IamInstanceProfile":"web-profile"}`),
 		})
 	})

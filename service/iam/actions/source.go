@@ -15,15 +15,16 @@ import (
 // env is one request while its needs are worked out.
 type env struct {
 	needs  *Needs
-	view   *fsm.View // nil: no state is asked
-	caller *principal.Caller
-	op     string
+	View   *fsm.View // nil: no state is asked
+	Caller *principal.Caller
+	Op     string
 	in     reflect.Value // the input struct
 	seen   [2]seen       // the records that were looked up last
 	next   int           // where in seen the next goes
 }
 
-func (e *env) account() fsm.AccountID { return fsm.AccountID(e.caller.Account) }
+// Account returns the caller's account.
+func (e *env) Account() fsm.AccountID { return fsm.AccountID(e.Caller.Account) }
 
 // path leads to members of the input, through pointers and over the elements of lists.
 type path struct {
@@ -216,11 +217,11 @@ func (t *term) values(e *env, state string) []string {
 	case t.kind == ofText:
 		return []string{t.text}
 	case t.kind == ofAccount:
-		return []string{e.caller.Account}
-	case t.kind == ofCaller && e.caller.UserName != "":
-		return []string{e.caller.UserName}
+		return []string{e.Caller.Account}
+	case t.kind == ofCaller && e.Caller.UserName != "":
+		return []string{e.Caller.UserName}
 	case t.kind == ofCaller:
-		return []string{e.caller.ARN}
+		return []string{e.Caller.ARN}
 	case state != "":
 		return []string{state}
 	}

@@ -9,89 +9,78 @@ import (
 )
 
 // finders has the finders by the word after state= in a resource's line. Those of EC2 are in stateec2.go.
-var finders = map[string]finder{
-	"user":               {name: findUser, arn: userByARN},
-	"group":              {name: findGroup},
-	"role":               {name: findRole, arn: roleByARN},
-	"instance-profile":   {name: findProfile, arn: profileByARN},
-	"policy":             {arn: policyByARN},
-	"mfa":                {arn: mfaByARN},
-	"oidc-provider":      {arn: oidcByARN},
-	"saml-provider":      {arn: samlByARN},
-	"server-certificate": {name: findCertificate},
-	"principal":          {arn: principalByARN},
-	"bucket":             {name: findBucket, arn: taggableByARN},
-	"job":                {name: findJob},
-	"access-point":       {name: findAccessPoint},
+var finders = map[string]Finder{
+	"user":               {Name: findUser, ARN: userByARN},
+	"group":              {Name: findGroup},
+	"role":               {Name: findRole, ARN: roleByARN},
+	"instance-profile":   {Name: findProfile, ARN: profileByARN},
+	"policy":             {ARN: policyByARN},
+	"mfa":                {ARN: mfaByARN},
+	"oidc-provider":      {ARN: oidcByARN},
+	"saml-provider":      {ARN: samlByARN},
+	"server-certificate": {Name: findCertificate},
+	"principal":          {ARN: principalByARN},
+	"bucket":             {Name: findBucket, ARN: taggableByARN},
+	"job":                {Name: findJob},
+	"access-point":       {Name: findAccessPoint},
 
-	"tags":             {name: findTags},
-	"instance":         {name: findInstance},
-	"volume":           {name: findVolume},
-	"snapshot":         {name: findSnapshot},
-	"image":            {name: findImage},
-	"key-pair":         {name: findKeyPair, id: findKeyPairByID},
-	"vpc":              {name: findVPC},
-	"subnet":           {name: findSubnet},
-	"security-group":   {name: findGroupOfVPC},
-	"interface":        {name: findInterface},
-	"address":          {name: findAddress},
-	"endpoint":         {name: findEndpoint},
-	"peering":          {name: findPeering},
-	"import":           {name: findImport},
-	"parameter":        {name: findParameter},
-	"alarm":            {name: findAlarm, arn: alarmByARN},
-	"scaling-group":    {name: findScalingGroup},
-	"configuration":    {name: findConfiguration},
-	"customer-key":     {name: findCustomerKey},
-	"lifecycle-policy": {name: findLifecyclePolicy, arn: lifecyclePolicyByARN},
-	"retention-rule":   {name: findRetentionRule, arn: retentionRuleByARN},
-	"acm-certificate":  {arn: findACMCertificate},
-	"secret":           {arn: secretByARN},
-	"log-group":        {arn: logGroupByARN},
-	"topic":            {arn: topicByARN},
-	"queue":            {arn: queueByARN},
-	"recycled":         {name: findRecycled},
-	"template":         {name: findTemplate},
-	"balancing":        {arn: findBalancing},
+	"tags":           {Name: findTags},
+	"instance":       {Name: findInstance},
+	"volume":         {Name: findVolume},
+	"snapshot":       {Name: findSnapshot},
+	"image":          {Name: findImage},
+	"key-pair":       {Name: findKeyPair, id: findKeyPairByID},
+	"vpc":            {Name: findVPC},
+	"subnet":         {Name: findSubnet},
+	"security-group": {Name: findGroupOfVPC},
+	"interface":      {Name: findInterface},
+	"address":        {Name: findAddress},
+	"endpoint":       {Name: findEndpoint},
+	"peering":        {Name: findPeering},
+	"import":         {Name: findImport},
+	"customer-key":   {Name: findCustomerKey},
+	"retention-rule": {Name: findRetentionRule, ARN: retentionRuleByARN},
+	"recycled":       {Name: findRecycled},
+	"template":       {Name: findTemplate},
 
-	"placement-group": {name: findPlacementGroup, id: findPlacementGroupByID},
+	"placement-group": {Name: findPlacementGroup, id: findPlacementGroupByID},
 }
 
-func recordOfUser(u fsm.User) record {
-	return record{path: u.Path, name: u.Name, tags: u.Tags, boundary: u.Boundary}
+func recordOfUser(u fsm.User) Record {
+	return Record{Path: u.Path, Name: u.Name, Tags: u.Tags, boundary: u.Boundary}
 }
 
-func recordOfRole(r fsm.Role) record {
-	return record{path: r.Path, name: r.Name, tags: r.Tags, boundary: r.Boundary}
+func recordOfRole(r fsm.Role) Record {
+	return Record{Path: r.Path, Name: r.Name, Tags: r.Tags, boundary: r.Boundary}
 }
 
-func findUser(v *fsm.View, owner fsm.AccountID, name string) (record, bool) {
+func findUser(v *fsm.View, owner fsm.AccountID, name string) (Record, bool) {
 	u, ok := fsm.UserByName(v, owner, name)
 	return recordOfUser(u), ok
 }
 
-func userByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
-	u, ok := fsm.UserByName(v, owner, lastOf(arn))
+func userByARN(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool) {
+	u, ok := fsm.UserByName(v, owner, LastOf(arn))
 	if !ok || u.ARN() != arn {
-		return record{}, false
+		return Record{}, false
 	}
 	return recordOfUser(u), true
 }
 
-// lastOf returns the name in an ARN of IAM, which follows the path.
-func lastOf(arn string) string { return arn[strings.LastIndexByte(arn, '/')+1:] }
+// LastOf returns the name in an ARN of IAM, which follows the path.
+func LastOf(arn string) string { return arn[strings.LastIndexByte(arn, '/')+1:] }
 
-func findGroup(v *fsm.View, owner fsm.AccountID, name string) (record, bool) {
+func findGroup(v *fsm.View, owner fsm.AccountID, name string) (Record, bool) {
 	g, ok := fsm.IAMGroupByName(v, owner, name)
-	return record{path: g.Path, name: g.Name}, ok
+	return Record{Path: g.Path, Name: g.Name}, ok
 }
 
-func findRole(v *fsm.View, owner fsm.AccountID, name string) (record, bool) {
+func findRole(v *fsm.View, owner fsm.AccountID, name string) (Record, bool) {
 	r, ok := fsm.RoleByName(v, owner, name)
 	return recordOfRole(r), ok
 }
 
-func roleByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
+func roleByARN(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool) {
 	r, ok := fsm.RoleByARN(v, accountIn(arn, owner), arn)
 	return recordOfRole(r), ok
 }
@@ -101,43 +90,43 @@ func accountIn(arn string, owner fsm.AccountID) fsm.AccountID {
 	return cmp.Or(fsm.AccountID(principal.AccountOf(arn)), owner)
 }
 
-func findProfile(v *fsm.View, owner fsm.AccountID, name string) (record, bool) {
+func findProfile(v *fsm.View, owner fsm.AccountID, name string) (Record, bool) {
 	p, ok := fsm.InstanceProfileByName(v, owner, name)
-	return record{path: p.Path, name: p.Name, tags: p.Tags}, ok
+	return Record{Path: p.Path, Name: p.Name, Tags: p.Tags}, ok
 }
 
-func profileByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
+func profileByARN(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool) {
 	p, ok := fsm.InstanceProfileByARN(v, owner, arn)
-	return record{path: p.Path, name: p.Name, tags: p.Tags}, ok
+	return Record{Path: p.Path, Name: p.Name, Tags: p.Tags}, ok
 }
 
-func policyByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
+func policyByARN(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool) {
 	p, ok := fsm.ManagedPolicyByARN(v, owner, arn)
-	return record{path: p.Path, name: p.Name, tags: p.Tags}, ok
+	return Record{Path: p.Path, Name: p.Name, Tags: p.Tags}, ok
 }
 
-func mfaByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
+func mfaByARN(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool) {
 	d, ok := fsm.MFADeviceBySerial(v, owner, arn)
-	return record{path: d.Path, name: d.Name, tags: d.Tags}, ok
+	return Record{Path: d.Path, Name: d.Name, Tags: d.Tags}, ok
 }
 
-func oidcByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
+func oidcByARN(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool) {
 	p, ok := fsm.OIDCProviderByARN(v, owner, arn)
-	return record{tags: p.Tags}, ok
+	return Record{Tags: p.Tags}, ok
 }
 
-func samlByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
+func samlByARN(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool) {
 	p, ok := fsm.SAMLProviderByARN(v, owner, arn)
-	return record{name: p.Name, tags: p.Tags}, ok
+	return Record{Name: p.Name, Tags: p.Tags}, ok
 }
 
-func findCertificate(v *fsm.View, owner fsm.AccountID, name string) (record, bool) {
+func findCertificate(v *fsm.View, owner fsm.AccountID, name string) (Record, bool) {
 	c, ok := fsm.ServerCertificateByName(v, owner, name)
-	return record{path: c.Path, name: c.Name, tags: c.Tags}, ok
+	return Record{Path: c.Path, Name: c.Name, Tags: c.Tags}, ok
 }
 
 // principalByARN finds the user, role or policy that a simulation or a report is about.
-func principalByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool) {
+func principalByARN(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool) {
 	if r, ok := userByARN(v, owner, arn); ok && strings.Contains(arn, ":user/") {
 		return r, true
 	}
@@ -148,10 +137,10 @@ func principalByARN(v *fsm.View, owner fsm.AccountID, arn string) (record, bool)
 }
 
 // findBucket finds the owner of a bucket, which its ARN does not tell.
-func findBucket(v *fsm.View, _ fsm.AccountID, name string) (record, bool) {
+func findBucket(v *fsm.View, _ fsm.AccountID, name string) (Record, bool) {
 	b, ok := fsm.Buckets.Get(v, fsm.BucketName(name))
 	if !ok {
-		return record{}, false
+		return Record{}, false
 	}
-	return record{facts: []fact{{"aws:resourceaccount", string(b.Owner)}, {"s3:resourceaccount", string(b.Owner)}}}, true
+	return Record{Facts: []Fact{{"aws:resourceaccount", string(b.Owner)}, {"s3:resourceaccount", string(b.Owner)}}}, true
 }

@@ -2,8 +2,10 @@ package actions
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -77,7 +79,7 @@ func (s *tagSource) ofStructs(t reflect.Type) error {
 }
 
 // facts appends the condition keys of the request's tags.
-func (s *tagSource) facts(dst []fact, e *env) []fact {
+func (s *tagSource) facts(dst []Fact, e *env) []Fact {
 	v := listAt(e.in, s.path.fields)
 	if !v.IsValid() {
 		return dst
@@ -89,7 +91,7 @@ func (s *tagSource) facts(dst []fact, e *env) []fact {
 		}
 	case tagKeys:
 		for i := range v.Len() {
-			dst = append(dst, fact{s.names, v.Index(i).String()})
+			dst = append(dst, Fact{s.names, v.Index(i).String()})
 		}
 	case tagQuery:
 		dst = s.query(dst, v.String())
@@ -105,7 +107,7 @@ func (s *tagSource) facts(dst []fact, e *env) []fact {
 	return dst
 }
 
-func (s *tagSource) list(dst []fact, v reflect.Value) []fact {
+func (s *tagSource) list(dst []Fact, v reflect.Value) []Fact {
 	for i := range v.Len() {
 		key, _ := first(v.Index(i), []int{s.fields.key}, false)
 		value, _ := first(v.Index(i), []int{s.fields.value}, false)
@@ -115,7 +117,7 @@ func (s *tagSource) list(dst []fact, v reflect.Value) []fact {
 }
 
 // query reads tags as S3 has them in a header. The handler refuses those that cannot be read.
-func (s *tagSource) query(dst []fact, text string) []fact {
+func (s *tagSource) query(dst []Fact, text string) []Fact {
 	for pair := range strings.SplitSeq(text, "&") {
 		key, value, _ := strings.Cut(pair, "=")
 		k, err1 := url.QueryUnescape(key)
@@ -127,13 +129,13 @@ func (s *tagSource) query(dst []fact, text string) []fact {
 	return dst
 }
 
-func (s *tagSource) one(dst []fact, key, value string) []fact {
-	return append(dst, fact{s.prefix + strings.ToLower(key), value}, fact{s.names, key})
+func (s *tagSource) one(dst []Fact, key, value string) []Fact {
+	return append(dst, Fact{s.prefix + strings.ToLower(key), value}, Fact{s.names, key})
 }
 
-// requestTag returns the condition keys of a tag that a request carries.
-func requestTag(key, value string) []fact {
-	return []fact{{"aws:requesttag/" + strings.ToLower(key), value}, {"aws:tagkeys", key}}
+// RequestTag returns the condition keys of a tag that a request carries.
+func RequestTag(key, value string) []Fact {
+	return []Fact{{"aws:requesttag/" + strings.ToLower(key), value}, {"aws:tagkeys", key}}
 }
 
 // attributes lists the members of an input that change a resource, for ec2:Attribute.
@@ -166,7 +168,7 @@ func attributesOf(in reflect.Type) attributes {
 }
 
 // facts appends the attributes that the request changes, with their new values.
-func (a attributes) facts(dst []fact, e *env) []fact {
+func (a attributes) facts(dst []Fact, e *env) []Fact {
 	for _, x := range a {
 		v := e.in.Field(x.field)
 		if v.IsZero() {
@@ -174,15 +176,15 @@ func (a attributes) facts(dst []fact, e *env) []fact {
 		}
 		if x.name == "Attribute" { // an enum that names one
 			name := v.String()
-			dst = append(dst, key("ec2:attribute", name, strings.ToUpper(name[:1])+name[1:])...) // and its member's name
+			dst = append(dst, Key("ec2:attribute", name, strings.ToUpper(name[:1])+name[1:])...) // and its member's name
 			if value, ok := first(e.in.FieldByName("Value"), nil, false); ok {
-				dst = append(dst, fact{"ec2:attribute/" + strings.ToLower(name), value})
+				dst = append(dst, Fact{"ec2:attribute/" + strings.ToLower(name), value})
 			}
 			continue
 		}
-		dst = append(dst, fact{"ec2:attribute", x.name})
+		dst = append(dst, Fact{"ec2:attribute", x.name})
 		if value, ok := first(v, x.inner, false); ok {
-			dst = append(dst, fact{x.key, value})
+			dst = append(dst, Fact{x.key, value})
 		}
 	}
 	return dst
@@ -200,4 +202,12 @@ func listAt(v reflect.Value, fields []int) reflect.Value {
 		return v
 	}
 	return listAt(v.Field(fields[0]), fields[1:])
+}
+
+// MappedTags returns the condition keys of a request's tags.
+func MappedTags(tags map[string]string) (out []Fact) {
+	for _, name := range slices.Sorted(maps.Keys(tags)) {
+		out = append(out, RequestTag(name, tags[name])...)
+	}
+	return out
 }

@@ -8,14 +8,14 @@ import (
 	"hive/fsm"
 )
 
-// kind is a type of resource, ready for use.
-type kind struct {
+// Kind is a type of resource, ready for use.
+type Kind struct {
 	*resource
 	service string // whose file declares it
 	parts   []part // of its ARN
 	values  int    // how many of them the request gives
 	tagKey  string // the service's own name for aws:ResourceTag/, in lower case; "": none
-	find    finder
+	find    Finder
 }
 
 // part is a piece of an ARN.
@@ -33,8 +33,8 @@ const (
 )
 
 // newKind cuts an ARN's format at its ${…}.
-func newKind(s *service, r *resource, region string) (*kind, error) {
-	k := &kind{resource: r, service: s.name}
+func newKind(s *service, r *resource, region string) (*Kind, error) {
+	k := &Kind{resource: r, service: s.name}
 	rest := strings.ReplaceAll(r.arn, "${Region}", region)
 	for rest != "" {
 		before, after, found := strings.Cut(rest, "${")
@@ -69,8 +69,8 @@ func newKind(s *service, r *resource, region string) (*kind, error) {
 	return k, nil
 }
 
-// arnOf makes an ARN of an account's resource; values stand for the ${…} in order.
-func (k *kind) arnOf(owner string, values ...string) string {
+// ARNOf makes an ARN of an account's resource; values stand for the ${…} in order.
+func (k *Kind) ARNOf(owner string, values ...string) string {
 	size := 0
 	for _, p := range k.parts {
 		size += len(p.text) + len(owner)
@@ -97,49 +97,49 @@ func (k *kind) arnOf(owner string, values ...string) string {
 }
 
 // any returns the ARN that stands for each of the account's resources of the kind.
-func (k *kind) any(e *env) target {
+func (k *Kind) any(e *env) Target {
 	if k == nil {
-		return everything
+		return Everything
 	}
 	if k.pathed() {
-		return target{arn: k.arnOf(e.caller.Account, k.top(), "*"), kind: k}
+		return Target{ARN: k.ARNOf(e.Caller.Account, k.top(), "*"), Kind: k}
 	}
 	if k.values == 2 {
-		owned, _, _ := strings.Cut(k.arnOf(e.caller.Account, "*", ""), "*")
-		return target{arn: owned + "*", kind: k}
+		owned, _, _ := strings.Cut(k.ARNOf(e.Caller.Account, "*", ""), "*")
+		return Target{ARN: owned + "*", Kind: k}
 	}
-	return target{arn: k.arnOf(e.caller.Account, "*"), kind: k}
+	return Target{ARN: k.ARNOf(e.Caller.Account, "*"), Kind: k}
 }
 
-// target is a resource that an action is needed on.
-type target struct {
-	arn  string
-	kind *kind // nil: *
-	record
+// Target is a resource that an action is needed on.
+type Target struct {
+	ARN  string
+	Kind *Kind // nil: *
+	Record
 	versioned bool
 	source    bool   // the request copies it
-	more      []fact // condition keys besides those of the record
+	More      []Fact // condition keys besides those of the record
 }
 
 // targets is the resource part of a need. It finds the resources in a request.
 type targets struct {
-	kind     *kind
+	Kind     *Kind
 	form     form
 	args     []source
 	byRecord bool // it asks the state
 }
 
-func (t *targets) each(e *env, dst []target) []target { return t.form(t, e, dst) }
+func (t *targets) each(e *env, dst []Target) []Target { return t.form(t, e, dst) }
 
 // targets compiles a resource part.
 func (b *builder) targets(r *resource, name string, args []string) (*targets, error) {
-	t := &targets{kind: b.kinds[r]}
+	t := &targets{Kind: b.kinds[r]}
 	f, ok := forms[name]
 	if !ok {
 		return nil, fmt.Errorf("no form %s", name)
 	}
 	if name == "" {
-		f = plainForm(t.kind)
+		f = plainForm(t.Kind)
 	}
 	t.form = f.of
 	for _, text := range args {
@@ -152,7 +152,7 @@ func (b *builder) targets(r *resource, name string, args []string) (*targets, er
 	if len(args) < f.least || len(args) > f.most {
 		return nil, fmt.Errorf("form %q has %d arguments, wants %d to %d", name, len(args), f.least, f.most)
 	}
-	t.byRecord = t.kind != nil && t.kind.state != "" && !f.blind && !t.starOnly()
+	t.byRecord = t.Kind != nil && t.Kind.find.isSet() && !f.blind && !t.starOnly()
 	return t, nil
 }
 
@@ -170,107 +170,109 @@ func (t *targets) arg(e *env, i int) string {
 }
 
 // named returns the resource of a name or an id, with its record.
-func (k *kind) named(e *env, name string) target {
-	x := target{kind: k}
+func (k *Kind) named(e *env, name string) Target {
+	x := Target{Kind: k}
 	if name == "*" || name == "" {
 		return k.any(e)
 	}
-	x.record = e.lookup(k, name)
+	x.Record = e.Lookup(k, name)
 	if k.pathed() {
-		if x.name == "" {
-			x.path, x.name = k.top(), name
+		if x.Name == "" {
+			x.Path, x.Name = k.top(), name
 		}
-		x.arn = k.arnOf(e.caller.Account, x.path, x.name)
+		x.ARN = k.ARNOf(e.Caller.Account, x.Path, x.Name)
 		return x
 	}
-	if x.name != "" {
-		name = x.name
+	if x.Name != "" {
+		name = x.Name
 	}
-	x.arn = k.arnOf(e.caller.Account, name)
+	x.ARN = k.ARNOf(e.Caller.Account, name)
 	return x
 }
 
 // byID returns a resource by its id. That of a key pair is not in its ARN, which has the name. A nil kind is everything.
-func (k *kind) byID(e *env, id string) target {
+func (k *Kind) byID(e *env, id string) Target {
 	if k == nil {
-		return everything
+		return Everything
 	}
 	if k.find.id == nil {
 		return k.named(e, id)
 	}
-	if e.view != nil {
-		if r, ok := k.find.id(e.view, e.account(), id); ok {
-			return target{arn: k.arnOf(e.caller.Account, r.name), kind: k, record: r}
+	if e.View != nil {
+		if r, ok := k.find.id(e.View, e.Account(), id); ok {
+			return Target{ARN: k.ARNOf(e.Caller.Account, r.Name), Kind: k, Record: r}
 		}
 	}
 	return k.any(e)
 }
 
 // pathed tells whether ARNs of the kind have something before the name that only the state knows: a path, or an id.
-func (k *kind) pathed() bool { return k.values == 2 && k.top() != "" }
+func (k *Kind) pathed() bool { return k.values == 2 && k.top() != "" }
 
 // top returns what stands before the name as long as the state does not know it.
-func (k *kind) top() string {
+func (k *Kind) top() string {
 	return map[string]string{"iam": "/", "autoscaling": "*"}[k.service]
 }
 
 // seen is a record that was looked up for this request. Requests name the same resource several times.
 type seen struct {
-	kind *kind
-	name string
-	record
+	Kind *Kind
+	Name string
+	Record
 }
 
-// lookup returns the record of a name or an id; an empty one when there is none, or no state.
-func (e *env) lookup(k *kind, name string) record {
-	if e.view == nil || k.find.name == nil {
-		return record{}
+// Lookup returns the record of a name or an id; an empty one when there is none, or no state.
+func (e *env) Lookup(k *Kind, name string) Record {
+	if e.View == nil || k.find.Name == nil {
+		return Record{}
 	}
 	for _, s := range e.seen {
-		if s.kind == k && s.name == name {
-			return s.record
+		if s.Kind == k && s.Name == name {
+			return s.Record
 		}
 	}
-	r := only(k.find.name(e.view, e.account(), name))
+	r := only(k.find.Name(e.View, e.Account(), name))
 	e.seen[e.next%len(e.seen)] = seen{k, name, r}
 	e.next++
 	return r
 }
 
 // only returns the record that was found; an empty one when it was not.
-func only(r record, ok bool) record {
+func only(r Record, ok bool) Record {
 	if !ok {
-		return record{}
+		return Record{}
 	}
-	r.found = true
+	r.Found = true
 	return r
 }
 
 // exactly returns the resource of an ARN, with its record.
-func (k *kind) exactly(e *env, arn string) target {
-	x := target{kind: k, arn: arn}
-	if e.view != nil && k != nil && k.find.arn != nil {
-		x.record = only(k.find.arn(e.view, e.account(), arn))
+func (k *Kind) exactly(e *env, arn string) Target {
+	x := Target{Kind: k, ARN: arn}
+	if e.View != nil && k != nil && k.find.ARN != nil {
+		x.Record = only(k.find.ARN(e.View, e.Account(), arn))
 	}
 	return x
 }
 
-// record has what conditions see of a resource in the state.
-type record struct {
-	found      bool
-	path, name string // of IAM's entities, and the name of a key pair
-	tags       []fsm.Tag
+// Record has what conditions see of a resource in the state.
+type Record struct {
+	Found      bool
+	Path, Name string // of IAM's entities, and the name of a key pair
+	Tags       []fsm.Tag
 	boundary   string // ARN of an IAM entity's permissions boundary
-	facts      []fact
-	lists      []fact // of multivalued condition keys
+	Facts      []Fact
+	lists      []Fact // of multivalued condition keys
 }
 
-// fact is a condition key, in lower case, and its value.
-type fact struct{ key, value string }
+// Fact is a condition key, in lower case, and its value.
+type Fact struct{ Key, Value string }
 
-// finder finds the records that an account has or may see.
-type finder struct {
-	name func(v *fsm.View, owner fsm.AccountID, name string) (record, bool)
-	arn  func(v *fsm.View, owner fsm.AccountID, arn string) (record, bool)
-	id   func(v *fsm.View, owner fsm.AccountID, id string) (record, bool) // where name finds by a name that is no id
+// Finder finds the records that an account has or may see.
+type Finder struct {
+	Name func(v *fsm.View, owner fsm.AccountID, name string) (Record, bool)
+	ARN  func(v *fsm.View, owner fsm.AccountID, arn string) (Record, bool)
+	id   func(v *fsm.View, owner fsm.AccountID, id string) (Record, bool) // where name finds by a name that is no id
 }
+
+func (f Finder) isSet() bool { return f.Name != nil || f.ARN != nil }

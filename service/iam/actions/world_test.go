@@ -13,6 +13,15 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/fsm"
 	"hive/fsm/fsmtest"
+	"hive/service/autoscaling/scalingfsm"
+	"hive/service/cloudwatch/alarmfsm"
+	"hive/service/dlm/dlmfsm"
+	"hive/service/logs/logsfsm"
+	"hive/service/rds/rdsfsm"
+	"hive/service/secretsmanager/secretsfsm"
+	"hive/service/sns/snsfsm"
+	"hive/service/sqs/sqsfsm"
+	"hive/service/ssm/ssmfsm"
 )
 
 const customerKeyID = "11111111-2222-3333-4444-555555555555"
@@ -150,31 +159,31 @@ func serviceWorld(d *fsm.Draft, tags []fsm.Tag) {
 	for _, name := range []string{"alias/x", "alias/y"} {
 		fsm.KeyAliases.Save(d, fsm.KeyAliasKey(mine, name), fsm.KeyAlias{Account: mine, Name: name, Key: customerKeyID})
 	}
-	fsm.Parameters.Save(d, fsm.ParameterKey(mine, "/x"), fsm.Parameter{ID: "param-1", Account: mine, Name: "/x", Tags: tags})
-	fsm.Alarms.Save(d, fsm.AlarmKey(mine, "x"), fsm.Alarm{ID: "alarm-1", Account: mine, Name: "x", Tags: tags})
-	group := fsm.ScalingGroup{ID: "asg-1", Account: mine, Name: "x", Tags: []fsm.ScalingTag{{Tag: tags[0]}}}
-	fsm.ScalingGroups.Save(d, group.Key(), group)
-	fsm.ScalingMembers.Save(d, instanceID, fsm.ScalingMember{Instance: instanceID, Account: mine, GroupName: "x"})
-	fsm.SnapshotPolicies.Save(d, "policy-1", fsm.SnapshotPolicy{ID: "policy-1", Account: mine, Tags: tags})
+	ssmfsm.Parameters.Save(d, ssmfsm.ParameterKey(mine, "/x"), ssmfsm.Parameter{ID: "param-1", Account: mine, Name: "/x", Tags: tags})
+	alarmfsm.Alarms.Save(d, alarmfsm.AlarmKey(mine, "x"), alarmfsm.Alarm{ID: "alarm-1", Account: mine, Name: "x", Tags: tags})
+	group := scalingfsm.ScalingGroup{ID: "asg-1", Account: mine, Name: "x", Tags: []scalingfsm.ScalingTag{{Tag: tags[0]}}}
+	scalingfsm.ScalingGroups.Save(d, group.Key(), group)
+	scalingfsm.ScalingMembers.Save(d, instanceID, scalingfsm.ScalingMember{Instance: instanceID, Account: mine, GroupName: "x"})
+	dlmfsm.SnapshotPolicies.Save(d, "policy-1", dlmfsm.SnapshotPolicy{ID: "policy-1", Account: mine, Tags: tags})
 	fsm.Certificates.Save(d, "cert-x", fsm.Certificate{
 		ID: "cert-x", Account: mine, ARN: "arn:aws:acm:" + region + ":" + mine + ":certificate/x",
 		Names: []string{"example.test"}, Tags: tags,
 	})
-	secret := fsm.Secret{
+	secret := secretsfsm.Secret{
 		ID: "secret-1", Account: mine, Name: "x", ARN: "arn:aws:secretsmanager:" + region + ":" + mine + ":secret:x-AbCdEf",
 		Tags: tags,
 	}
-	fsm.Queues.Save(d, fsm.QueueKey(mine, "x"), fsm.Queue{ID: "queue-1", Account: mine, Name: "x", Tags: tags})
-	fsm.Topics.Save(d, fsm.TopicKey(mine, "x"), fsm.Topic{ID: "topic-1", Account: mine, Name: "x", Tags: tags})
-	fsm.LogGroups.Save(d, fsm.LogGroupKey(mine, "x"), fsm.LogGroup{ID: "log-group-1", Account: mine, Name: "x", Tags: tags})
-	fsm.Secrets.Save(d, secret.Key(), secret)
-	head := fsm.DBResource{ID: "x", Account: mine, Name: "x", Tags: tags}
-	db := fsm.DBInstance{DBResource: head, Config: fsm.DBConfig{Database: "x", Shape: fsm.DBShape{Class: "x"}}}
-	fsm.DBInstances.Save(d, head.Key(), db)
-	fsm.DBSnapshots.Save(d, head.Key(), fsm.DBSnapshot{DBResource: head, Source: db.Source()})
-	fsm.DBBackups.Save(d, head.Key(), fsm.DBBackup{DBResource: head, Source: db.Source()})
-	fsm.DBSubnetGroups.Save(d, head.Key(), fsm.DBSubnetGroup{DBResource: head})
-	fsm.DBParameterGroups.Save(d, head.Key(), fsm.DBParameterGroup{DBResource: head})
+	sqsfsm.Queues.Save(d, sqsfsm.QueueKey(mine, "x"), sqsfsm.Queue{ID: "queue-1", Account: mine, Name: "x", Tags: tags})
+	snsfsm.Topics.Save(d, snsfsm.TopicKey(mine, "x"), snsfsm.Topic{ID: "topic-1", Account: mine, Name: "x", Tags: tags})
+	logsfsm.LogGroups.Save(d, logsfsm.LogGroupKey(mine, "x"), logsfsm.LogGroup{ID: "log-group-1", Account: mine, Name: "x", Tags: tags})
+	secretsfsm.Secrets.Save(d, secret.Key(), secret)
+	head := rdsfsm.DBResource{ID: "x", Account: mine, Name: "x", Tags: tags}
+	db := rdsfsm.DBInstance{DBResource: head, Config: rdsfsm.DBConfig{Database: "x", Shape: rdsfsm.DBShape{Class: "x"}}}
+	rdsfsm.DBInstances.Save(d, head.Key(), db)
+	rdsfsm.DBSnapshots.Save(d, head.Key(), rdsfsm.DBSnapshot{DBResource: head, Source: db.Source()})
+	rdsfsm.DBBackups.Save(d, head.Key(), rdsfsm.DBBackup{DBResource: head, Source: db.Source()})
+	rdsfsm.DBSubnetGroups.Save(d, head.Key(), rdsfsm.DBSubnetGroup{DBResource: head})
+	rdsfsm.DBParameterGroups.Save(d, head.Key(), rdsfsm.DBParameterGroup{DBResource: head})
 	const rule = fsm.RetentionRulePrefix + "x"
 	fsm.RetentionRules.Save(d, rule, fsm.RetentionRule{ID: rule, Account: mine, Type: "volume", Tags: tags})
 	fsm.BatchJobs.Save(d, "job-x", fsm.BatchJob{ID: "job-x", Account: mine, Operation: "x", State: fsm.JobSuspended})

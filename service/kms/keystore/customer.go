@@ -117,7 +117,7 @@ func (s *Store) Decrypt(x *fsm.CustomerKey, ciphertext []byte, context string) (
 
 func (s *Store) openWith(v *fsm.View, account fsm.AccountID, id fsm.CustomerKeyID, use string, sealed []byte) ([]byte, error) {
 	x, ok := fsm.CustomerKeys.Get(v, id)
-	if !ok || x.Account != account && account != fsm.DatabaseAccount { // RDS keeps its tenants' volumes
+	if !ok || x.Account != account && !account.Managed() { // it has its tenants' volumes
 		return nil, fmt.Errorf("%w: %s", ErrDeleted, id)
 	}
 	key, err := s.Decrypt(&x, sealed, use)

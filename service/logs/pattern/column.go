@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"hive/internal/budget"
 )
 
 // word is a field of a space-delimited event. Text in quotes or square brackets is one word.
@@ -47,13 +49,13 @@ type columns []column
 
 var columnName = regexp.MustCompile(`^\$?[A-Za-z_][\w-]*$`)
 
-func parseColumns(text string) (Pattern, error) {
+func parseColumns(of *Pattern, text string) (matcher, error) {
 	tokens, err := scan(conditionToken, text)
 	if err != nil || len(tokens) == 0 {
 		return columns{{name: ellipsis}}, err
 	}
 	var all columns
-	p := &parser{tokens: tokens}
+	p := &parser{of: of, tokens: tokens}
 	for more := true; more; more = p.accept(",") {
 		c, err := p.column()
 		if err != nil {
@@ -73,7 +75,7 @@ func (p *parser) column() (c column, err error) {
 		if c.name = cmp.Or(c.name, own); !columnName.MatchString(name) || own != c.name {
 			return nil, fmt.Errorf("%.30q is not the name of its field", name)
 		}
-		return func(text any) []any { return []any{text} }, nil
+		return func(_ *budget.Meter, text any) []any { return []any{text} }, nil
 	}
 	switch {
 	case len(p.tokens) == 0 || p.at(","):
@@ -93,11 +95,14 @@ func (p columns) Has(field string) bool {
 }
 
 func (p columns) Match(e *Event) (Fields, bool) {
+	if !e.meter.Spend(len(e.text)) {
+		return Fields{}, false
+	}
 	words := e.words()
 	if last := len(p) - 1; len(words) > len(p) && !slices.ContainsFunc(p, func(c column) bool { return c.name == ellipsis }) {
 		words = append(slices.Clone(words[:last]), word{text: e.text[words[last].at:]}) // the last column has the rest
 	}
-	names, ok := p.assign(words)
+	names, ok := p.assign(e.meter, words)
 	if !ok {
 		return Fields{}, false
 	}
@@ -109,14 +114,16 @@ func (p columns) Match(e *Event) (Fields, bool) {
 }
 
 // assign returns the name of each word's column. After a mismatch, only the latest ellipsis takes one more word.
-func (p columns) assign(words []word) (names []string, ok bool) {
+func (p columns) assign(m *budget.Meter, words []word) (names []string, ok bool) {
 	names = make([]string, len(words))
 	c, afterEllipsis, resume := 0, -1, 0
 	for w := 0; w < len(words) || c < len(p); {
 		switch {
+		case !m.Spend(1):
+			return nil, false
 		case c < len(p) && p[c].name == ellipsis:
 			c, afterEllipsis, resume = c+1, c+1, w
-		case c < len(p) && w < len(words) && (p[c].test == nil || p[c].test(words[w].text)):
+		case c < len(p) && w < len(words) && (p[c].test == nil || p[c].test(m, words[w].text)):
 			names[w], c, w = p[c].name, c+1, w+1
 		case afterEllipsis >= 0 && w < len(words):
 			names[resume] = ""

@@ -7,16 +7,20 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"hive/internal/budget"
+	"hive/internal/match"
 )
 
 // condition tests a JSON object, or the text of a column.
-type condition func(subject any) bool
+type condition func(m *budget.Meter, subject any) bool
 
 // operand returns the values that a name has in a subject.
-type operand func(subject any) []any
+type operand func(m *budget.Meter, subject any) []any
 
 // parser reads conditions, in which && binds more tightly than ||.
 type parser struct {
+	of      *Pattern
 	tokens  []string
 	operand func(name string) (operand, error)
 }
@@ -51,8 +55,8 @@ func (p *parser) list(operator string, decisive bool, read func() (condition, er
 		}
 		all = append(all, c)
 	}
-	return func(subject any) bool {
-		return slices.ContainsFunc(all, func(c condition) bool { return c(subject) == decisive }) == decisive
+	return func(m *budget.Meter, subject any) bool {
+		return slices.ContainsFunc(all, func(c condition) bool { return c(m, subject) == decisive }) == decisive
 	}, nil
 }
 
@@ -70,29 +74,34 @@ func (p *parser) primary() (condition, error) {
 	}
 	if len(p.tokens) > 1 && strings.EqualFold(p.tokens[0]+" "+p.tokens[1], "NOT EXISTS") {
 		p.tokens = p.tokens[2:]
-		return func(subject any) bool { return len(values(subject)) == 0 }, nil
+		return func(m *budget.Meter, subject any) bool { return len(values(m, subject)) == 0 }, nil
 	}
-	test, err := comparison(p.next(), p.next())
-	return func(subject any) bool { return slices.ContainsFunc(values(subject), test) }, err
+	test, err := p.comparison(p.next(), p.next())
+	return func(m *budget.Meter, subject any) bool {
+		return slices.ContainsFunc(values(m, subject), func(value any) bool {
+			text, _ := textOf(value)
+			return m.Spend(1+len(text)) && test(m, value)
+		})
+	}, err
 }
 
 var constants = map[string]any{"TRUE": true, "FALSE": false, "NULL": nil}
 
-func comparison(operator, token string) (condition, error) {
+func (p *parser) comparison(operator, token string) (condition, error) {
 	constant, isConstant := constants[strings.ToUpper(token)]
 	limit, notNumber := strconv.ParseFloat(token, 64)
 	switch {
 	case token == "" || strings.Contains("=<>(),&|!", token[:1]):
 	case strings.EqualFold(operator, "IS") && isConstant:
-		return func(value any) bool { return value == constant }, nil
+		return func(_ *budget.Meter, value any) bool { return value == constant }, nil
 	case operator == "=" || operator == "!=":
-		equal, err := equality(token)
-		return func(value any) bool {
+		equal, err := p.equality(token)
+		return func(m *budget.Meter, value any) bool {
 			text, ok := textOf(value)
-			return ok && equal(text) == (operator == "=")
+			return ok && equal(m, text) == (operator == "=")
 		}, err
 	case notNumber == nil && slices.Contains([]string{"<", "<=", ">", ">="}, operator):
-		return func(value any) bool {
+		return func(_ *budget.Meter, value any) bool {
 			text, _ := textOf(value)
 			n, err := strconv.ParseFloat(text, 64)
 			return err == nil && (n < limit && operator[0] == '<' || n > limit && operator[0] == '>' || n == limit && len(operator) == 2)
@@ -102,19 +111,17 @@ func comparison(operator, token string) (condition, error) {
 }
 
 // equality compares with a number, a regular expression, or a text in which * stands for anything.
-func equality(token string) (func(string) bool, error) {
+func (p *parser) equality(token string) (textTest, error) {
 	if want, err := strconv.ParseFloat(token, 64); err == nil {
-		return func(text string) bool {
+		return func(_ *budget.Meter, text string) bool {
 			n, err := strconv.ParseFloat(text, 64)
 			return text == token || err == nil && n == want
 		}, nil
 	}
-	want, re, err := literal(token)
-	if err == nil && strings.Contains(want, "*") {
-		re, err = regexp.Compile(`(?s)^` + strings.ReplaceAll(regexp.QuoteMeta(want), `\*`, ".*") + `$`)
-	}
+	want, re, err := p.of.literal(token)
 	if re != nil {
-		return re.MatchString, nil
+		return re.Match, nil
 	}
-	return func(text string) bool { return text == want }, err
+	wildcard := match.NewWildcard(want)
+	return func(_ *budget.Meter, text string) bool { return wildcard.Match(text) }, err
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"hive/internal/budget"
 )
 
 // objectIn returns the JSON object in a message, or nil. As in AWS, text such as a timestamp may precede it.
@@ -39,7 +41,7 @@ func parseSelector(text string) (path selector, err error) {
 	return path, nil
 }
 
-func (path selector) in(value any) (found []any) {
+func (path selector) in(m *budget.Meter, value any) (found []any) {
 	if len(path) == 0 {
 		return []any{value}
 	}
@@ -58,8 +60,11 @@ func (path selector) in(value any) (found []any) {
 			next = value[i : i+1]
 		}
 	}
+	if !m.Spend(len(next)) {
+		return nil
+	}
 	for _, inner := range next {
-		found = append(found, path[1:].in(inner)...)
+		found = append(found, path[1:].in(m, inner)...)
 	}
 	return found
 }
@@ -67,12 +72,12 @@ func (path selector) in(value any) (found []any) {
 // jsonPattern is a pattern for JSON events.
 type jsonPattern struct{ test condition }
 
-func parseJSON(text string) (Pattern, error) {
+func parseJSON(of *Pattern, text string) (matcher, error) {
 	tokens, err := scan(conditionToken, text)
 	if err != nil {
 		return nil, err
 	}
-	p := &parser{tokens, func(name string) (operand, error) {
+	p := &parser{of, tokens, func(name string) (operand, error) {
 		path, err := parseSelector(name)
 		return path.in, err
 	}}
@@ -84,7 +89,10 @@ func parseJSON(text string) (Pattern, error) {
 }
 
 func (p jsonPattern) Match(e *Event) (Fields, bool) {
-	return Fields{object: e.object()}, e.object() != nil && p.test(e.object())
+	if !e.meter.Spend(len(e.text)) {
+		return Fields{}, false
+	}
+	return Fields{object: e.object()}, e.object() != nil && p.test(e.meter, e.object())
 }
 
 func (jsonPattern) Has(field string) bool {

@@ -10,10 +10,21 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"hive/internal/budget"
 )
 
+// textTest compares a text with a part of a pattern.
+type textTest func(m *budget.Meter, text string) bool
+
 // Pattern is safe for concurrent use.
-type Pattern interface {
+type Pattern struct {
+	matcher
+	// RegexpSize is the sum of the sizes of its regular expressions, which are compiled at their first use.
+	RegexpSize int
+}
+
+type matcher interface {
 	// Match returns the fields of an event that matches.
 	Match(e *Event) (fields Fields, ok bool)
 	// Has reports whether matching events can have a field, such as $size or $.latency.
@@ -29,7 +40,7 @@ type Fields struct {
 // Get returns the text of a field.
 func (f Fields) Get(field string) (string, bool) {
 	if path, err := parseSelector(field); err == nil {
-		for _, value := range path.in(f.object) {
+		for _, value := range path.in(nil, f.object) {
 			return textOf(value)
 		}
 	}
@@ -52,27 +63,30 @@ func textOf(value any) (string, bool) {
 // Event is a message, which is parsed at most once for all patterns.
 type Event struct {
 	text   string
+	meter  *budget.Meter
 	object func() any
 	words  func() []word
 }
 
-// NewEvent returns the Event of a message.
-func NewEvent(text string) *Event {
-	return &Event{text, sync.OnceValue(func() any { return objectIn(text) }), sync.OnceValue(func() []word { return wordsIn(text) })}
+// NewEvent returns the Event of a message, whose matches are charged to a meter.
+func NewEvent(m *budget.Meter, text string) *Event {
+	return &Event{text, m, sync.OnceValue(func() any { return objectIn(text) }), sync.OnceValue(func() []word { return wordsIn(text) })}
 }
 
-// Parse compiles a pattern. An empty one matches everything.
-func Parse(text string) (Pattern, error) {
-	text = strings.TrimSpace(text)
+// Parse reads a pattern. An empty one matches everything.
+func Parse(text string) (p *Pattern, err error) {
+	text, p = strings.TrimSpace(text), new(Pattern)
 	switch {
 	case strings.HasPrefix(text, "{") && strings.HasSuffix(text, "}"):
-		return parseJSON(text[1 : len(text)-1])
+		p.matcher, err = parseJSON(p, text[1:len(text)-1])
 	case strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]"):
-		return parseColumns(text[1 : len(text)-1])
+		p.matcher, err = parseColumns(p, text[1:len(text)-1])
 	case strings.HasPrefix(text, "{"), strings.HasPrefix(text, "["):
-		return nil, errors.New("its bracket is not closed")
+		err = errors.New("its bracket is not closed")
+	default:
+		p.matcher, err = parseTerms(p, text)
 	}
-	return parseTerms(text)
+	return p, err
 }
 
 const (
@@ -95,16 +109,18 @@ func scan(token *regexp.Regexp, text string) (tokens []string, err error) {
 var unescape = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
 
 // literal returns the text of a token without its quotes, or else its regular expression.
-func literal(token string) (text string, re *regexp.Regexp, err error) {
+func (p *Pattern) literal(token string) (text string, re *budget.Regexp, err error) {
 	switch {
 	case token[0] == '"':
 		return unescape.Replace(token[1 : len(token)-1]), nil, nil
 	case len(token) > 2 && token[0] == '%' && token[len(token)-1] == '%':
-		// As in AWS, which has no parentheses. So no repetition is nested, and an expression stays small.
+		// As in AWS, which has no parentheses.
 		if strings.ContainsAny(token, "()") {
 			return "", nil, errors.New("a regular expression cannot have parentheses")
 		}
-		re, err = regexp.Compile(token[1 : len(token)-1])
+		if re, err = budget.ParseRegexp(token[1 : len(token)-1]); err == nil {
+			p.RegexpSize += re.Size
+		}
 		return "", re, err
 	}
 	return token, nil, nil

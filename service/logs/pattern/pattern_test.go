@@ -38,7 +38,7 @@ func TestPatternsMatchWhatTheGuideSays(t *testing.T) {
 		}
 		want := true
 		for _, message := range c[1:] {
-			if _, got := p.Match(NewEvent(message)); message == "!" {
+			if _, got := p.Match(NewEvent(nil, message)); message == "!" {
 				want = false
 			} else if got != want {
 				t.Errorf("%s on %s: want %t", c[0], message, want)
@@ -57,12 +57,12 @@ func TestAMatchHasItsFields(t *testing.T) {
 		if err != nil {
 			t.Fatal(c[0], err)
 		}
-		fields, _ := p.Match(NewEvent(c[1]))
+		fields, _ := p.Match(NewEvent(nil, c[1]))
 		if got, _ := fields.Get(c[2]); got != c[3] || !p.Has(c[2]) || p.Has("$other") {
 			t.Errorf("%q: %q", c, got)
 		}
 	}
-	fields, _ := columns{{name: ellipsis}, {name: "b"}}.Match(NewEvent("x y z"))
+	fields, _ := columns{{name: ellipsis}, {name: "b"}}.Match(NewEvent(nil, "x y z"))
 	if got := fmt.Sprint(fields.Columns); got != "map[$1:x $2:y $b:z]" {
 		t.Error(got)
 	}
@@ -85,7 +85,7 @@ func FuzzPattern(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text, message string) {
 		if p, err := Parse(text); err == nil {
-			e := NewEvent(message)
+			e := NewEvent(nil, message)
 			_, first := p.Match(e)
 			if _, again := p.Match(e); again != first {
 				t.Error("a match has changed its event")

@@ -10,12 +10,13 @@ import (
 	"hive/awsd/operation"
 	"hive/fsm"
 	"hive/index"
+	"hive/service/sqs/sqsfsm"
 )
 
 // Stats describes the messages of a queue.
 type Stats struct {
-	Queue             fsm.QueueID
-	Backlog           fsm.Backlog
+	Queue             sqsfsm.QueueID
+	Backlog           sqsfsm.Backlog
 	InFlight, Delayed int64
 	Oldest            int64 // when the first message was sent, in Unix ms; 0 if there is none
 }
@@ -31,15 +32,15 @@ func (s *Stats) Age(now time.Time) int64 {
 	return max(now.UnixMilli()-s.Oldest, 0) / 1000
 }
 
-func statsOf(v *fsm.View, q fsm.QueueID, now int64) Stats {
-	oldest, _ := fsm.OldestMessage(v, q)
-	s := Stats{Queue: q, Backlog: fsm.BacklogOf(v, q), Oldest: oldest.Sent}
-	s.InFlight, s.Delayed = fsm.HiddenMessages(v, q, now)
+func statsOf(v *fsm.View, q sqsfsm.QueueID, now int64) Stats {
+	oldest, _ := sqsfsm.OldestMessage(v, q)
+	s := Stats{Queue: q, Backlog: sqsfsm.BacklogOf(v, q), Oldest: oldest.Sent}
+	s.InFlight, s.Delayed = sqsfsm.HiddenMessages(v, q, now)
 	return s
 }
 
 type statsRequest struct {
-	Queue fsm.QueueID
+	Queue sqsfsm.QueueID
 	Now   int64
 }
 
@@ -48,7 +49,7 @@ var statsQuery = index.NewQuery("messages.stats", func(v *fsm.View, req statsReq
 })
 
 // Stats counts the messages of a queue.
-func (s *Store) Stats(ctx context.Context, q fsm.QueueID) (Stats, error) {
+func (s *Store) Stats(ctx context.Context, q sqsfsm.QueueID) (Stats, error) {
 	return read(ctx, s, q, statsQuery.Ask, statsRequest{q, s.now()})
 }
 
@@ -57,7 +58,7 @@ const statsPage = 100
 
 // surveyQuery returns the queues after the one in the request.
 var surveyQuery = index.NewQuery("messages.survey", func(v *fsm.View, req statsRequest) (page []Stats, _ error) {
-	for q := range fsm.QueuesAfter(v, req.Queue) {
+	for q := range sqsfsm.QueuesAfter(v, req.Queue) {
 		if page = append(page, statsOf(v, q, req.Now)); len(page) == statsPage {
 			break
 		}
@@ -69,7 +70,7 @@ var surveyQuery = index.NewQuery("messages.survey", func(v *fsm.View, req statsR
 // group fails, it returns the queues of the others together with the error.
 func (s *Store) Survey(ctx context.Context, prefix string) (all []Stats, failed error) {
 	var mu sync.Mutex // guards the results
-	err := s.cfg.Router.Each(ctx, fsm.QueueSpan(), func(ctx context.Context, g index.Group) error {
+	err := s.cfg.Router.Each(ctx, sqsfsm.QueueSpan(), func(ctx context.Context, g index.Group) error {
 		found, err := s.survey(ctx, g, prefix)
 		mu.Lock()
 		defer mu.Unlock()
@@ -80,7 +81,7 @@ func (s *Store) Survey(ctx context.Context, prefix string) (all []Stats, failed 
 }
 
 func (s *Store) survey(ctx context.Context, g index.Group, prefix string) (all []Stats, err error) {
-	for after := fsm.QueueID(prefix); ; {
+	for after := sqsfsm.QueueID(prefix); ; {
 		limited, cancel := context.WithTimeout(ctx, operation.Deadline)
 		page, err := surveyQuery.Ask(limited, g, statsRequest{after, s.now()})
 		cancel()
@@ -97,25 +98,25 @@ func (s *Store) survey(ctx context.Context, g index.Group, prefix string) (all [
 }
 
 // Purge marks all present messages of a queue as Purged. Expire deletes them.
-func (s *Store) Purge(ctx context.Context, q fsm.QueueID) error {
-	return s.propose(ctx, q, &fsm.PurgeMessages{Queue: q})
+func (s *Store) Purge(ctx context.Context, q sqsfsm.QueueID) error {
+	return s.propose(ctx, q, &sqsfsm.PurgeMessages{Queue: q})
 }
 
-var expiredQuery = index.NewQuery("messages.expired", func(v *fsm.View, cmd *fsm.ExpireMessages) (bool, error) {
+var expiredQuery = index.NewQuery("messages.expired", func(v *fsm.View, cmd *sqsfsm.ExpireMessages) (bool, error) {
 	return cmd.Check(v) == nil, nil
 })
 
 // Expire deletes the purged messages of a queue, and those that were sent before a time in Unix ms.
-func (s *Store) Expire(ctx context.Context, q fsm.QueueID, sentBefore int64) error {
-	return s.expire(ctx, &fsm.ExpireMessages{Queue: q, Now: s.now(), SentBefore: sentBefore})
+func (s *Store) Expire(ctx context.Context, q sqsfsm.QueueID, sentBefore int64) error {
+	return s.expire(ctx, &sqsfsm.ExpireMessages{Queue: q, Now: s.now(), SentBefore: sentBefore})
 }
 
 // Destroy deletes all records of a queue.
-func (s *Store) Destroy(ctx context.Context, q fsm.QueueID) error {
-	return s.expire(ctx, &fsm.ExpireMessages{Queue: q, Now: s.now(), All: true})
+func (s *Store) Destroy(ctx context.Context, q sqsfsm.QueueID) error {
+	return s.expire(ctx, &sqsfsm.ExpireMessages{Queue: q, Now: s.now(), All: true})
 }
 
-func (s *Store) expire(ctx context.Context, cmd *fsm.ExpireMessages) error {
+func (s *Store) expire(ctx context.Context, cmd *sqsfsm.ExpireMessages) error {
 	for {
 		if done, err := s.expireSome(ctx, cmd); done || err != nil {
 			return err
@@ -123,7 +124,7 @@ func (s *Store) expire(ctx context.Context, cmd *fsm.ExpireMessages) error {
 	}
 }
 
-func (s *Store) expireSome(ctx context.Context, cmd *fsm.ExpireMessages) (done bool, err error) {
+func (s *Store) expireSome(ctx context.Context, cmd *sqsfsm.ExpireMessages) (done bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, operation.Deadline)
 	defer cancel()
 	if more, err := read(ctx, s, cmd.Queue, expiredQuery.Ask, cmd); !more {

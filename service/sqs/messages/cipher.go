@@ -10,17 +10,18 @@ import (
 	"hive/fsm"
 	"hive/internal/seal"
 	"hive/service/kms/datakey"
+	"hive/service/sqs/sqsfsm"
 )
 
 // messageUse binds a ciphertext to its message.
-func messageUse(id fsm.MessageID) string { return "message/" + string(id[:]) }
+func messageUse(id sqsfsm.MessageID) string { return "message/" + string(id[:]) }
 
 // DataKey encrypts the messages that this node sends to a queue for a while. The zero value stores them in the clear.
 type DataKey struct{ key datakey.Key }
 
 // Owned is a queue with the account whose keys encrypt it.
 type Owned struct {
-	Queue   fsm.QueueID
+	Queue   sqsfsm.QueueID
 	Account fsm.AccountID
 }
 
@@ -36,12 +37,12 @@ func (s *Store) DataKey(q Owned, master *fsm.CustomerKey, reuse time.Duration) (
 }
 
 // Encode returns the stored form of a message's content: CBOR, encrypted with the key.
-func (k DataKey) Encode(id fsm.MessageID, content any) (fsm.MessageContent, error) {
+func (k DataKey) Encode(id sqsfsm.MessageID, content any) (sqsfsm.MessageContent, error) {
 	data, err := cbor.Marshal(content)
 	if err == nil && k.key.Box != nil {
 		data, err = k.key.Seal(data, messageUse(id))
 	}
-	return fsm.MessageContent{Key: k.key.Sealed, Data: data}, err
+	return sqsfsm.MessageContent{Key: k.key.Sealed, Data: data}, err
 }
 
 // Decoder reads the contents of a queue's messages, for one goroutine.
@@ -59,6 +60,7 @@ func (s *Store) NewDecoder(q Owned, permit func(context.Context, fsm.CustomerKey
 
 // Decode reads messages, and returns what wrap makes of each. It leaves out a message that cannot be read, with the rest
 // of its message group, so that it does not hold up the others. It returns an error only if none can be read.
+// A message whose content is lost holds up nothing.
 func Decode[Content, Out any](
 	ctx context.Context, d *Decoder, taken []Received, wrap func(*Received, *Content) Out,
 ) (all []Out, failure error) {
@@ -69,6 +71,9 @@ func Decode[Content, Out any](
 			continue
 		}
 		if err := d.decode(ctx, m, content); err != nil {
+			if d.store.setAsideIfLost(ctx, d.queue.Queue, m) {
+				continue
+			}
 			blocked[m.Message.Group], failure = true, fmt.Errorf("read message %d of %s: %w", m.Message.Seq, d.queue.Queue, err)
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"hive/index"
 	"hive/internal/reconcile"
 	"hive/internal/supervise"
+	"hive/service/sqs/sqsfsm"
 )
 
 // Consumer is a service's own consumer of many queues.
@@ -18,7 +19,7 @@ type Consumer struct {
 	Prefix  string // of the IDs of its queues
 	Workers int    // for each queue
 	// Handle receives and handles some messages of a queue, and reports whether there were any.
-	Handle func(context.Context, fsm.QueueID) (more bool, err error)
+	Handle func(context.Context, sqsfsm.QueueID) (more bool, err error)
 }
 
 const (
@@ -35,7 +36,7 @@ func (s *Store) Dispatch(ctx context.Context, c Consumer) error {
 	return s.cfg.Router.RunOnReplicas(ctx, func(ctx context.Context, g index.Replica) error {
 		work, ctx := supervise.Scope(ctx)
 		defer work.Stop()
-		d := &dispatcher{Store: s, Consumer: c, group: g, start: work.Go, running: map[fsm.QueueID]int{}}
+		d := &dispatcher{Store: s, Consumer: c, group: g, start: work.Go, running: map[sqsfsm.QueueID]int{}}
 		return reconcile.Loop{
 			Name: c.Name, Log: s.cfg.Log, Leader: g.IsLeader, Wake: g.LeaderChanged, Debounce: dispatchDebounce,
 			Reconcile: func(context.Context) error { return d.pass(ctx) }, // workers outlive a pass
@@ -44,7 +45,7 @@ func (s *Store) Dispatch(ctx context.Context, c Consumer) error {
 				if !g.IsLeader() {
 					return nil
 				}
-				return g.Changed(fsm.BacklogTable)
+				return g.Changed(sqsfsm.BacklogTable)
 			},
 			Next: func() time.Duration {
 				if d.pending {
@@ -64,18 +65,18 @@ type dispatcher struct {
 	pending bool // a queue has messages, or that is not known
 
 	mu      sync.Mutex // guards the field below
-	running map[fsm.QueueID]int
+	running map[sqsfsm.QueueID]int
 }
 
 func (d *dispatcher) pass(ctx context.Context) error {
 	began, pending := time.Now(), false
-	var due []fsm.QueueID
+	var due []sqsfsm.QueueID
 	err := d.group.View(func(v *fsm.View) error {
-		for q, b := range fsm.QueuesAfter(v, fsm.QueueID(d.Prefix)) {
+		for q, b := range sqsfsm.QueuesAfter(v, sqsfsm.QueueID(d.Prefix)) {
 			if !strings.HasPrefix(string(q), d.Prefix) {
 				break
 			}
-			if pending = pending || b.Count > 0; b.Count > 0 && len(fsm.DueLanes(v, q, d.now(), 1)) > 0 {
+			if pending = pending || b.Count > 0; b.Count > 0 && len(sqsfsm.DueLanes(v, q, d.now(), 1)) > 0 {
 				due = append(due, q)
 			}
 		}
@@ -92,7 +93,7 @@ func (d *dispatcher) pass(ctx context.Context) error {
 }
 
 // count changes the number of a queue's workers, unless that would be too many.
-func (d *dispatcher) count(q fsm.QueueID, by int) bool {
+func (d *dispatcher) count(q sqsfsm.QueueID, by int) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.running[q]+by > d.Workers {
@@ -104,7 +105,7 @@ func (d *dispatcher) count(q fsm.QueueID, by int) bool {
 	return true
 }
 
-func (d *dispatcher) work(ctx context.Context, q fsm.QueueID) {
+func (d *dispatcher) work(ctx context.Context, q sqsfsm.QueueID) {
 	for more := true; more && ctx.Err() == nil && d.group.IsLeader(); {
 		err := supervise.Guard(ctx, d.Name, func() (err error) {
 			more, err = d.Handle(ctx, q)

@@ -10,6 +10,7 @@ import (
 
 	"hive/fsm"
 	"hive/index"
+	"hive/service/sqs/sqsfsm"
 )
 
 // ErrTooManyInFlight means that no message can be received until others have been deleted.
@@ -17,7 +18,7 @@ var ErrTooManyInFlight = errors.New("too many messages are in flight")
 
 // Request is what a consumer asks for.
 type Request struct {
-	Queue      fsm.QueueID
+	Queue      sqsfsm.QueueID
 	Most       int
 	Visibility time.Duration
 	Once       string // if set, a repeated request gets the same messages while they are in flight
@@ -25,8 +26,8 @@ type Request struct {
 
 // Received is a message in flight.
 type Received struct {
-	Message fsm.QueuedMessage
-	Content fsm.MessageContent // see Decode
+	Message sqsfsm.QueuedMessage
+	Content sqsfsm.MessageContent // see Decode
 	Blob    *fsm.BlobRef
 	Purged  bool
 }
@@ -34,35 +35,35 @@ type Received struct {
 // Receipt returns what its consumer needs to delete the message.
 func (r *Received) Receipt() Receipt { return Receipt{r.Message.Handle(), r.Message.Receipt} }
 
-func withContents(v *fsm.View, q fsm.QueueID, taken []fsm.QueuedMessage) []Received {
-	all, purged := make([]Received, len(taken)), fsm.BacklogOf(v, q).Purged
+func withContents(v *fsm.View, q sqsfsm.QueueID, taken []sqsfsm.QueuedMessage) []Received {
+	all, purged := make([]Received, len(taken)), sqsfsm.BacklogOf(v, q).Purged
 	for i, m := range taken {
 		all[i] = Received{Message: m, Purged: m.Seq <= purged}
-		all[i].Content, all[i].Blob = fsm.MessageContentOf(v, q, m.Seq)
+		all[i].Content, all[i].Blob = sqsfsm.MessageContentOf(v, q, m.Seq)
 	}
 	return all
 }
 
 type dueness struct{ Due, Full bool }
 
-var dueQuery = index.NewQuery("messages.due", func(v *fsm.View, cmd *fsm.ReceiveMessages) (dueness, error) {
-	return dueness{cmd.Check(v) == nil, fsm.BacklogOf(v, cmd.Queue).Taken >= fsm.MaxInFlight}, nil
+var dueQuery = index.NewQuery("messages.due", func(v *fsm.View, cmd *sqsfsm.ReceiveMessages) (dueness, error) {
+	return dueness{cmd.Check(v) == nil, sqsfsm.BacklogOf(v, cmd.Queue).Taken >= sqsfsm.MaxInFlight}, nil
 })
 
-var takenQuery = index.NewQuery("messages.taken", func(v *fsm.View, cmd *fsm.ReceiveMessages) ([]Received, error) {
-	return withContents(v, cmd.Queue, fsm.ReceivedMessages(v, cmd.Queue, cmd.Until, cmd.Receipt)), nil
+var takenQuery = index.NewQuery("messages.taken", func(v *fsm.View, cmd *sqsfsm.ReceiveMessages) ([]Received, error) {
+	return withContents(v, cmd.Queue, sqsfsm.ReceivedMessages(v, cmd.Queue, cmd.Until, cmd.Receipt)), nil
 })
 
 // repeatQuery returns the messages of an earlier request with the same key, if all of them are still in flight.
-var repeatQuery = index.NewQuery("messages.repeat", func(v *fsm.View, cmd *fsm.ReceiveMessages) ([]Received, error) {
-	once, ok := fsm.MessageOnceOf(v, cmd.Queue, cmd.Once, cmd.Now)
+var repeatQuery = index.NewQuery("messages.repeat", func(v *fsm.View, cmd *sqsfsm.ReceiveMessages) ([]Received, error) {
+	once, ok := sqsfsm.MessageOnceOf(v, cmd.Queue, cmd.Once, cmd.Now)
 	if !ok {
 		return nil, nil
 	}
-	var taken []fsm.QueuedMessage
+	var taken []sqsfsm.QueuedMessage
 	for _, seq := range once.Seqs {
-		m, ok := fsm.MessageAt(v, cmd.Queue, seq)
-		if !ok || !m.Hidden(cmd.Now) || !fsm.Holds(v, cmd.Queue, &m, once.Receipt) {
+		m, ok := sqsfsm.MessageAt(v, cmd.Queue, seq)
+		if !ok || !m.Hidden(cmd.Now) || !sqsfsm.Holds(v, cmd.Queue, &m, once.Receipt) {
 			return nil, nil
 		}
 		taken = append(taken, m)
@@ -77,7 +78,7 @@ func (s *Store) Receive(ctx context.Context, r Request) ([]Received, error) {
 		return nil, fmt.Errorf("generate a receipt: %w", err)
 	}
 	now := s.now()
-	cmd := &fsm.ReceiveMessages{
+	cmd := &sqsfsm.ReceiveMessages{
 		Queue: r.Queue, Most: r.Most, Now: now, Until: now + r.Visibility.Milliseconds(), Once: r.Once,
 		Receipt: binary.BigEndian.Uint64(random[:]) | 1,
 	}
@@ -98,7 +99,7 @@ func (s *Store) Receive(ctx context.Context, r Request) ([]Received, error) {
 }
 
 // due asks the leader only before it reports an empty queue, because the command checks the rest itself.
-func (s *Store) due(ctx context.Context, cmd *fsm.ReceiveMessages) (bool, error) {
+func (s *Store) due(ctx context.Context, cmd *sqsfsm.ReceiveMessages) (bool, error) {
 	found, err := read(ctx, s, cmd.Queue, func(ctx context.Context, g index.Group, _ struct{}) (dueness, error) {
 		if _, local := g.Local(); local {
 			if found, err := dueQuery.Peek(ctx, g, cmd); err == nil && found.Due {
@@ -114,15 +115,15 @@ func (s *Store) due(ctx context.Context, cmd *fsm.ReceiveMessages) (bool, error)
 }
 
 // repeat returns the messages of an earlier request, and starts their visibility timeout again.
-func (s *Store) repeat(ctx context.Context, cmd *fsm.ReceiveMessages) ([]Received, error) {
+func (s *Store) repeat(ctx context.Context, cmd *sqsfsm.ReceiveMessages) ([]Received, error) {
 	again, err := read(ctx, s, cmd.Queue, repeatQuery.Ask, cmd)
 	if err != nil {
 		return nil, err
 	}
-	changes := make([]fsm.VisibilityChange, len(again))
+	changes := make([]sqsfsm.VisibilityChange, len(again))
 	for i := range again {
 		m := &again[i].Message
-		changes[i] = fsm.VisibilityChange{MessageHandle: m.Handle(), Receipt: m.Receipt, Until: cmd.Until}
+		changes[i] = sqsfsm.VisibilityChange{MessageHandle: m.Handle(), Receipt: m.Receipt, Until: cmd.Until}
 	}
 	if err = s.Hide(ctx, cmd.Queue, changes); errors.Is(err, fsm.ErrConflict) {
 		return nil, nil
@@ -142,4 +143,26 @@ func (s *Store) data(ctx context.Context, m *Received) ([]byte, error) {
 	data := make([]byte, m.Blob.Size)
 	_, err = io.ReadFull(body, data)
 	return data, errors.Join(err, body.Close())
+}
+
+// asideFor is the time between attempts to read a message whose content is lost.
+const asideFor = 10 * time.Minute
+
+// setAsideIfLost takes a message whose blob is lost out of its group and hides it, and reports that. The message stays until it
+// expires, so operators see it and a backup can still fill it. A standby waits for that instead, to keep the order.
+func (s *Store) setAsideIfLost(ctx context.Context, q sqsfsm.QueueID, m *Received) bool {
+	waits := m.Blob == nil
+	err := s.cfg.Control.View(func(v *fsm.View) error { waits = waits || fsm.InStandby(v); return nil })
+	if err != nil || waits {
+		return false
+	}
+	lost, err := s.cfg.Blobs.Lost(ctx, *m.Blob)
+	if lost {
+		r := m.Receipt()
+		err = s.Hide(ctx, q, []sqsfsm.VisibilityChange{
+			{MessageHandle: r.MessageHandle, Receipt: r.Receipt, Until: s.now() + asideFor.Milliseconds(), SetAside: true},
+		})
+		s.cfg.Log.WarnContext(ctx, "skipping a message whose content is lost", "queue", q, "message", m.Message.Seq, "err", err)
+	}
+	return lost && err == nil
 }

@@ -11,6 +11,7 @@ import (
 	"hive/index"
 	"hive/internal/reconcile"
 	"hive/internal/supervise"
+	"hive/service/sqs/sqsfsm"
 )
 
 const (
@@ -26,15 +27,15 @@ const (
 type waiters struct {
 	first chan struct{} // signals that there is a waiter again
 
-	mu      sync.Mutex                      // guards the field below
-	byQueue map[fsm.QueueID][]chan struct{} // oldest first
+	mu      sync.Mutex                         // guards the field below
+	byQueue map[sqsfsm.QueueID][]chan struct{} // oldest first
 }
 
 func newWaiters() *waiters {
-	return &waiters{first: make(chan struct{}, 1), byQueue: map[fsm.QueueID][]chan struct{}{}}
+	return &waiters{first: make(chan struct{}, 1), byQueue: map[sqsfsm.QueueID][]chan struct{}{}}
 }
 
-func (w *waiters) add(q fsm.QueueID) chan struct{} {
+func (w *waiters) add(q sqsfsm.QueueID) chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.byQueue) == 0 {
@@ -48,14 +49,14 @@ func (w *waiters) add(q fsm.QueueID) chan struct{} {
 	return woken
 }
 
-func (w *waiters) remove(q fsm.QueueID, woken chan struct{}) {
+func (w *waiters) remove(q sqsfsm.QueueID, woken chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.setLocked(q, slices.DeleteFunc(w.byQueue[q], func(c chan struct{}) bool { return c == woken }))
 }
 
 // wake ends up to n waits for a queue. To wake all would send each of them to the leader for one message.
-func (w *waiters) wake(q fsm.QueueID, n int) {
+func (w *waiters) wake(q sqsfsm.QueueID, n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	all := w.byQueue[q]
@@ -66,16 +67,16 @@ func (w *waiters) wake(q fsm.QueueID, n int) {
 	w.setLocked(q, all[n:])
 }
 
-func (w *waiters) setLocked(q fsm.QueueID, all []chan struct{}) {
+func (w *waiters) setLocked(q sqsfsm.QueueID, all []chan struct{}) {
 	if w.byQueue[q] = all; len(all) == 0 {
 		delete(w.byQueue, q)
 	}
 }
 
-func (w *waiters) counts() map[fsm.QueueID]int {
+func (w *waiters) counts() map[sqsfsm.QueueID]int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	counts := make(map[fsm.QueueID]int, len(w.byQueue))
+	counts := make(map[sqsfsm.QueueID]int, len(w.byQueue))
 	for q, all := range w.byQueue {
 		counts[q] = len(all)
 	}
@@ -92,7 +93,7 @@ func (w *waiters) pause() time.Duration {
 }
 
 // Await blocks until a queue probably has a message to receive. It reports false if ctx ends first.
-func (s *Store) Await(ctx context.Context, q fsm.QueueID) bool {
+func (s *Store) Await(ctx context.Context, q sqsfsm.QueueID) bool {
 	woken := s.waiting.add(q)
 	select {
 	case <-woken:
@@ -112,16 +113,16 @@ func (s *Store) Watcher() reconcile.Loop {
 }
 
 type watchRequest struct {
-	Waiters map[fsm.QueueID]int
+	Waiters map[sqsfsm.QueueID]int
 	Now     int64
 }
 
 // watchQuery returns how many waiters of each queue have something to do. That includes finding a queue that has moved.
-var watchQuery = index.NewQuery("messages.watch", func(v *fsm.View, req watchRequest) (map[fsm.QueueID]int, error) {
-	due := map[fsm.QueueID]int{}
+var watchQuery = index.NewQuery("messages.watch", func(v *fsm.View, req watchRequest) (map[sqsfsm.QueueID]int, error) {
+	due := map[sqsfsm.QueueID]int{}
 	for q, n := range req.Waiters {
-		if v.Owns(fsm.QueueObject(q)) == nil {
-			n = len(fsm.DueLanes(v, q, req.Now, n))
+		if v.Owns(sqsfsm.QueueObject(q)) == nil {
+			n = len(sqsfsm.DueLanes(v, q, req.Now, n))
 		}
 		if n > 0 {
 			due[q] = n
@@ -134,11 +135,11 @@ var watchQuery = index.NewQuery("messages.watch", func(v *fsm.View, req watchReq
 func (s *Store) watch(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
-	groups, waiting := map[fsm.GroupID]index.Group{}, map[fsm.GroupID]map[fsm.QueueID]int{}
+	groups, waiting := map[fsm.GroupID]index.Group{}, map[fsm.GroupID]map[sqsfsm.QueueID]int{}
 	for q, n := range s.waiting.counts() {
-		err := s.cfg.Router.Do(ctx, fsm.QueueObject(q), func(g index.Group) error {
+		err := s.cfg.Router.Do(ctx, sqsfsm.QueueObject(q), func(g index.Group) error {
 			if waiting[g.ID()] == nil {
-				groups[g.ID()], waiting[g.ID()] = g, map[fsm.QueueID]int{}
+				groups[g.ID()], waiting[g.ID()] = g, map[sqsfsm.QueueID]int{}
 			}
 			waiting[g.ID()][q] = n
 			return nil

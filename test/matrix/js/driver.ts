@@ -1,34 +1,12 @@
 // Usage: node driver.js DOMAIN IP. Sends the calls on standard input with the AWS SDK for JavaScript, with its default
 // settings. test/compat/driver.go describes the protocol.
 import dns from 'node:dns';
-import { createReadStream } from 'node:fs';
+import { createReadStream, readFileSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { ACM } from '@aws-sdk/client-acm';
-import { AutoScaling } from '@aws-sdk/client-auto-scaling';
-import { CloudTrail } from '@aws-sdk/client-cloudtrail';
-import { CloudWatch } from '@aws-sdk/client-cloudwatch';
-import { CloudWatchLogs } from '@aws-sdk/client-cloudwatch-logs';
-import { DLM } from '@aws-sdk/client-dlm';
-import { EBS } from '@aws-sdk/client-ebs';
-import { EC2 } from '@aws-sdk/client-ec2';
-import { EC2InstanceConnect } from '@aws-sdk/client-ec2-instance-connect';
-import { ElasticLoadBalancingV2 } from '@aws-sdk/client-elastic-load-balancing-v2';
-import { IAM } from '@aws-sdk/client-iam';
-import { KMS } from '@aws-sdk/client-kms';
-import { Rbin } from '@aws-sdk/client-rbin';
-import { RDS } from '@aws-sdk/client-rds';
-import { ResourceGroupsTaggingAPI } from '@aws-sdk/client-resource-groups-tagging-api';
-import { Route53 } from '@aws-sdk/client-route-53';
 import { S3 } from '@aws-sdk/client-s3';
-import { S3Control } from '@aws-sdk/client-s3-control';
-import { SecretsManager } from '@aws-sdk/client-secrets-manager';
-import { SNS } from '@aws-sdk/client-sns';
-import { SQS } from '@aws-sdk/client-sqs';
-import { SSM } from '@aws-sdk/client-ssm';
-import { STS } from '@aws-sdk/client-sts';
 import { Upload } from '@aws-sdk/lib-storage';
 
 interface Config {
@@ -44,32 +22,21 @@ interface Client {
 
 type Reply = { answer: unknown } | { refused: { status: number; code: string; message: string } } | { failed: string };
 
-// The keys are the names of the aws CLI and boto3.
-const services: Record<string, new (config: Config) => Client> = {
-	acm: ACM,
-	autoscaling: AutoScaling,
-	cloudtrail: CloudTrail,
-	cloudwatch: CloudWatch,
-	dlm: DLM,
-	ebs: EBS,
-	ec2: EC2,
-	'ec2-instance-connect': EC2InstanceConnect,
-	elbv2: ElasticLoadBalancingV2,
-	iam: IAM,
-	kms: KMS,
-	logs: CloudWatchLogs,
-	rbin: Rbin,
-	rds: RDS,
-	resourcegroupstaggingapi: ResourceGroupsTaggingAPI,
-	route53: Route53,
-	s3: S3,
-	s3control: S3Control,
-	secretsmanager: SecretsManager,
-	sns: SNS,
-	sqs: SQS,
-	ssm: SSM,
-	sts: STS,
-};
+type Service = new (config: Config) => Client;
+
+function isService(value: unknown): value is Service {
+	return typeof value === 'function' && typeof member(value.prototype, 'destroy') === 'function';
+}
+
+// The keys are the names of the packages without hyphens, as in the SDK for Go.
+const services = new Map<string, Service>();
+const manifest: unknown = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
+for (const name of Object.keys(member(manifest, 'dependencies') ?? {})) {
+	const key = name.replace('@aws-sdk/client-', '').replaceAll('-', '');
+	for (const [exported, value] of Object.entries<unknown>(await import(name))) {
+		if (exported.toLowerCase() === key && isService(value)) services.set(key, value);
+	}
+}
 
 function member(value: unknown, name: string): unknown {
 	return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined;
@@ -96,9 +63,9 @@ const clients = new Map<string, Client>();
 const maxClients = 100;
 
 function clientFor(call: unknown): Client {
-	const name = text(call, 'service');
-	const Service = services[name];
-	if (!Service) throw new Error(`no client for ${name}: add its package to package.json and driver.ts`);
+	const name = text(call, 'package');
+	const Service = services.get(name);
+	if (!Service) throw new Error(`no client for ${name}: install its package with npm`);
 	const config: Config = {
 		endpoint: text(call, 'endpoint'),
 		region: text(call, 'region'),

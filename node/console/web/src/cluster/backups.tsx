@@ -51,6 +51,18 @@ export function Backups() {
 						[cluster.last, p.last && `${p.last}, ${bytes(p.size)}, ${time(p.done)}`],
 					]}
 				/>
+				{p.to && !p.data && (
+					<Notice tone="warn">
+						<p>{cluster.withoutData}</p>
+					</Notice>
+				)}
+				{p.key_untested && (
+					<Notice tone="warn">
+						<p>
+							<Marked text={cluster.untestedKey} />
+						</p>
+					</Notice>
+				)}
 				{p.cause && (
 					<Notice tone="bad" title={cluster.failed}>
 						<p>{p.cause}</p>
@@ -95,7 +107,7 @@ function Schedule({ plan, done }: { plan: BackupPlan; done: () => void }) {
 	const save = useAction(async () => {
 		const every = Math.round(Number(hours) * 3600);
 		await operate('PUT', 'backup', { ...(to === plan.to ? {} : { to: { directory: to } }), every, keep: Number(keep), data });
-		noteCommand(`hive backup schedule --to ${quoted(to)} --every ${hours}h --keep ${keep}${data ? ' --data' : ''}`);
+		noteCommand(`hive backup schedule --to ${quoted(to)} --every ${hours}h --keep ${keep}${data ? ' --data' : ' --data=false'}`);
 		done();
 	});
 	return (

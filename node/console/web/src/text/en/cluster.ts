@@ -72,6 +72,8 @@ export const cluster = {
 	rotateAsk: 'The new key is distributed to all nodes before it is used. The cluster remains available.',
 	effects,
 	recipient: 'Public encryption key',
+	withoutData: 'Metadata only: these backups cannot restore the content of objects, volumes or logs.',
+	untestedKey: 'This key has not opened a backup yet. Run `hive backup verify --key FILE` on a node.',
 	noRecipient: 'Backups require an encryption key. Create one with `hive backup key` and store it outside the cluster.',
 	setRecipient: 'Use existing key',
 	recipientHint: 'An age public key, as printed by age-keygen. Without its private key, no backup can be restored.',
