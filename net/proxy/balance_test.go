@@ -166,7 +166,7 @@ type host struct {
 
 func (h *host) target(name string) netip.AddrPort {
 	var config net.ListenConfig
-	config.SetMultipathTCP(false) // it has no socket filters
+	config.SetMultipathTCP(false) // it lacks IP_MINTTL
 	l, err := config.Listen(h.t.Context(), "tcp", "127.0.0.1:0")
 	must(h.t, err)
 	s := &httptest.Server{Listener: l, Config: &http.Server{Handler: echoing(name), Protocols: &http.Protocols{}}}
@@ -187,11 +187,10 @@ func (h *host) forOpenSockets(f func(fd int)) {
 	}
 }
 
-// admit sets how many bytes of each packet the open sockets accept.
-func (h *host) admit(size uint32) {
-	program := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET, K: size}}
+// admit drops the packets whose time to live is lower. Unlike a socket filter, that needs no privileges.
+func (h *host) admit(ttl int) {
 	h.forOpenSockets(func(fd int) {
-		must(h.t, unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, program))
+		must(h.t, unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_MINTTL, ttl))
 	})
 }
 
@@ -207,7 +206,7 @@ func (h *host) lose() {
 		})
 		return unacknowledged == 0
 	})
-	h.admit(0)
+	h.admit(255)
 }
 
 func TestALostNodeDelaysOneRequestAndFailsNone(t *testing.T) {
@@ -234,7 +233,7 @@ func TestALostNodeDelaysOneRequestAndFailsNone(t *testing.T) {
 				t.Errorf("the loss cost %v", took)
 			}
 			w.awaitMetric("TargetConnectionErrorCount", 1)
-			lost.admit(1 << 20)
+			lost.admit(0)
 			await(t, "the node's return", func() bool { return len(w.spread(3)) == 3 })
 		})
 	}
