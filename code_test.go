@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -81,6 +82,19 @@ func TestNoPackageMakesAForbiddenCall(t *testing.T) {
 					if matches(r.in, p.ImportPath) && names[x.Name] == r.path && sel.Sel.Name == r.name {
 						t.Errorf("%s/%s uses %s.%s: %s", p.ImportPath, name, r.path, r.name, r.reason)
 					}
+				}
+				return true
+			})
+		}
+	}
+}
+
+func TestSimulatedClocksComeFromPackageBubble(t *testing.T) {
+	for _, p := range packages(t) {
+		for _, name := range slices.Concat(p.TestGoFiles, p.XTestGoFiles) {
+			ast.Inspect(parse(t, filepath.Join(p.Dir, name)), func(n ast.Node) bool {
+				if sel, ok := n.(*ast.SelectorExpr); ok && types.ExprString(sel) == "synctest.Test" {
+					t.Errorf("%s/%s uses synctest.Test, which can crash the race detector: use bubble.Test", p.ImportPath, name)
 				}
 				return true
 			})

@@ -15,6 +15,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
+	"hive/internal/bubble"
 )
 
 // uploader returns a function that uploads to a server with 16 seats, whose handler calls work.
@@ -39,7 +40,7 @@ func uploader(work func()) func(account string, size int) (status int) {
 }
 
 func TestAFloodLeavesAnotherAccountHalfOfTheServer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		disk := make(chan struct{}, 1)
 		put := uploader(func() {
 			disk <- struct{}{}
@@ -77,7 +78,7 @@ func TestWhichCallsWaitForASeat(t *testing.T) {
 		"long calls":    {"b", 1, 100, 14, 100},
 		"overload":      {"b", 1, 200, 14, 14 * int64(maxSeatWait/seatLease)},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			var started, throttled atomic.Int64
 			put := uploader(func() { started.Add(1); time.Sleep(2 * seatLease) })
 			put(c.before, 1)

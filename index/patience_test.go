@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"hive/fsm"
 	"hive/fsm/fsmtest"
 	"hive/index"
 	"hive/index/indextest"
+	"hive/internal/bubble"
 )
 
 var errNoLeader = errors.New("no leader")
@@ -30,7 +30,7 @@ func (g electing) ReadIndex(context.Context) error {
 
 func TestOnlyAPatientScanOutlastsSlowElections(t *testing.T) {
 	for limit, want := range map[time.Duration]error{0: errNoLeader, 5 * time.Second: errNoLeader, time.Minute: nil} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			x := indextest.New(t, electing{fsmtest.New(t, fsm.Control), time.Now().Add(10 * time.Second)},
 				electing{fsmtest.New(t, fsm.Index), time.Now().Add(20 * time.Second)})
 			err := x.Each(index.WithPatience(t.Context(), limit), fsm.Span{}, func(ctx context.Context, g index.Group) error {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"hive/internal/bubble"
 )
 
 func TestWorkersStopInReverseOrder(t *testing.T) {
@@ -24,7 +26,7 @@ func TestWorkersStopInReverseOrder(t *testing.T) {
 		"failure":  {func(context.Context) error { return errors.New("broken") }, 0, "middle: broken", time.Second},
 		"return":   {func(context.Context) error { return nil }, 0, "middle: stopped unexpectedly", time.Second},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			start, first := time.Now(), time.Duration(0)

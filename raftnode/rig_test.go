@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/bubble"
 )
 
 // member is a node of a test's group.
@@ -58,7 +59,7 @@ func newRig(t testing.TB, tune func(*Config)) *rig {
 // that stop a node with proposals in flight: raft may never resolve their futures.
 func simulate(t *testing.T, tune func(*Config), test func(*testing.T, *rig)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // killed nodes are still shutting down
 		r := newRig(t, tune)
 		r.settle = synctest.Wait

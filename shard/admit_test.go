@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hive/internal/bubble"
 	"hive/internal/fair"
 )
 
@@ -64,7 +65,7 @@ func TestAFullNodeRefusesUploadsBeforeTheirBody(t *testing.T) {
 }
 
 func TestAFloodOfUploadsLeavesAnotherTenantHalf(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newRig(t, 5).stores["n-a"]
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
@@ -93,7 +94,7 @@ func TestAFloodOfUploadsLeavesAnotherTenantHalf(t *testing.T) {
 }
 
 func TestStalledDownloadsLeaveAnotherTenantMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 3, func(r *rig) { r.tune = func(c *Config) { c.Memory = 1 } })
 		data := random(1, 2<<20)
 		ref := r.put("n-a", "k", data)

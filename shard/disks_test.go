@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/bubble"
 	"hive/internal/vfs"
 )
 
@@ -187,7 +188,7 @@ func TestALostDiskCostsOnlyItsShardsAndIsRepairedAlone(t *testing.T) {
 
 // A handoff and a repair can bring the same shard at the same time.
 func TestConcurrentWritesOfAShardUseOneDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, x := withDisks(t, 3, 3)
 		ref := r.put("n-a", "key", random(1, 5000))
 		s := x.store()
@@ -214,7 +215,7 @@ func TestConcurrentWritesOfAShardUseOneDisk(t *testing.T) {
 }
 
 func TestNothingIsWrittenBelowAMissingMount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, x := withDisks(t, 3, 3)
 		o := x.fill(0, 30)
 		r.close(x.node)
@@ -302,7 +303,7 @@ func TestAFullDiskLeavesItsNewShardsToTheOthers(t *testing.T) {
 }
 
 func TestADiskThatHangsWhileTheNodeStartsIsLeftOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, x := withDisks(t, 3, 2)
 		o := x.fill(0, 10)
 		r.close(x.node)

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"hive/fsm"
+	"hive/internal/bubble"
 	"hive/internal/vfs"
 )
 
@@ -211,7 +211,7 @@ func TestAWriteAsksNodesOfWhichTooManyAreDoubted(t *testing.T) {
 }
 
 func TestAHungNodeCostsOneRequestItsPatience(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 3, hedged)
 		o := objects{}
 		for i, n := range sizes {
@@ -262,7 +262,7 @@ func TestReadsGoAroundAHungNode(t *testing.T) {
 func TestANodeThatStopsInTheMiddleIsReplaced(t *testing.T) {
 	for _, how := range []string{"refuses", "hangs"} {
 		t.Run(how, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newRig(t, 3, hedged)
 				puts := 0
 				r.faults.before["n-b"] = func(op string, p *Put, _ Get) error {
@@ -302,7 +302,7 @@ func TestANodeThatStopsInTheMiddleIsReplaced(t *testing.T) {
 
 // A node loses power in the middle of a large blob. It has then lost the unsynced records and reports that.
 func TestANodeThatLostPowerInTheMiddleIsReplaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 3)
 		var once sync.Once
 		r.faults.before["n-b"] = func(op string, p *Put, _ Get) error {
@@ -368,7 +368,7 @@ func (r *rig) rot(id fsm.NodeID) (n int) {
 }
 
 func TestAHintThatIsRottenIsRebuiltAtHandOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 3)
 		r.faults.set(r.faults.down, "n-c", true)
 		o := objects{}
@@ -411,7 +411,7 @@ func TestANodeThatLostItsDiskIsFilledAgain(t *testing.T) {
 }
 
 func TestAnEmptyStoreRepairsItself(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 3)
 		data := random(1, 5000)
 		r.put("n-a", "k", data)

@@ -17,13 +17,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"hive/fsm"
 	"hive/fsm/fsmtest"
 	"hive/index"
 	"hive/index/indextest"
+	"hive/internal/bubble"
 	"hive/internal/vfs"
 )
 
@@ -411,7 +411,7 @@ func overHTTP(r *rig) { r.http = true }
 // transports runs a test with each implementation of Peers.
 func transports(t *testing.T, nodes int, test func(t *testing.T, r *rig)) {
 	t.Run("direct", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) { test(t, newRig(t, nodes)) })
+		bubble.Test(t, func(t *testing.T) { test(t, newRig(t, nodes)) })
 	})
 	t.Run("http", func(t *testing.T) { test(t, newRig(t, nodes, overHTTP)) })
 }

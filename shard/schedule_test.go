@@ -4,12 +4,13 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"hive/internal/bubble"
 )
 
 func TestAScrubIsDueAndResumesAcrossRestarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1, func(r *rig) {
 			r.tune = func(c *Config) {
 				c.Schedule, c.SegmentSize, c.RepairRate = "/scrub.json", 100<<10, func() int64 { return 10 << 10 }

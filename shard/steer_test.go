@@ -7,10 +7,10 @@ import (
 	"io"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"hive/fsm"
+	"hive/internal/bubble"
 	"hive/internal/vfs"
 )
 
@@ -65,7 +65,7 @@ func TestWritesAvoidFullNodesWithFullRedundancy(t *testing.T) {
 		want        Profile
 	}{{3, 1, Profile{1, 1}}, {5, 1, Profile{2, 2}}, {5, 2, Profile{1, 2}}, {7, 1, Profile{3, 2}}} {
 		t.Run(fmt.Sprintf("%d of %d", c.full, c.nodes), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r, o := newRig(t, c.nodes), objects{}
 				r.fillDisks(r.ids[:c.full]...)
 				r.putAs(o, c.want)
@@ -119,7 +119,7 @@ func TestNoBlobIsNarrowDuringAnUpgrade(t *testing.T) {
 }
 
 func TestNarrowBlobsAreRepairedRestoredAndCollected(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, o := newRig(t, 5, lowOnSpace("n-b")), objects{}
 		r.putAs(o, Profile{2, 2})
 		wipe := func(id fsm.NodeID) *Store {
@@ -160,7 +160,7 @@ func TestNarrowBlobsAreRepairedRestoredAndCollected(t *testing.T) {
 }
 
 func TestNarrowBlobsAreHandedOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 5, lowOnSpace("n-b"))
 		r.faults.set(r.faults.down, "n-c", true)
 		r.putAs(objects{}, Profile{2, 2})
@@ -174,7 +174,7 @@ func TestNarrowBlobsAreHandedOff(t *testing.T) {
 
 // A grown cluster has its oldest and fullest nodes in the first slots of every partition.
 func TestNarrowBlobsGrowAndMove(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, o := newRig(t, 3, lowOnSpace("n-b")), objects{}
 		r.formAt(narrowLevel, r.ids...)
 		r.putAs(o, Profile{1, 1})

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"hive/internal/bubble"
 	"hive/internal/vfs"
 )
 
 func TestAThrottleSavesNoCreditAndFollowsItsSetting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var rate int64
 		limit := newThrottle(func() int64 { return rate })
 		for _, rate = range []int64{1000, 100} {
@@ -29,7 +29,7 @@ func TestAThrottleSavesNoCreditAndFollowsItsSetting(t *testing.T) {
 
 // timeRepair returns how long a node takes to rebuild 32 shards of 4 KiB if each read takes a millisecond.
 func timeRepair(t *testing.T, rate int64, clients bool) (took time.Duration) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 3, func(r *rig) { r.tune = func(c *Config) { c.RepairRate = func() int64 { return rate } } })
 		for i := range 32 {
 			r.put("n-a", fmt.Sprint(i), random(1, 8192))
@@ -69,7 +69,7 @@ func TestARepairYieldsToClientsAndKeepsItsRate(t *testing.T) {
 }
 
 func TestARepairDoesNotHedgeOnBusyNodes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 5)
 		r.put("n-a", "k", random(1, 8192))
 		r.close("n-c")

@@ -4,13 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"testing"
-	"testing/synctest"
 
+	"hive/internal/bubble"
 	"hive/vm/qemu"
 )
 
 func TestAMissedProbeIsRepeatedUntilKVMWorks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a := &Agent{cfg: Config{Log: slog.New(slog.DiscardHandler)}, probed: make(chan struct{})}
 		probes := 0
 		a.probe(t.Context(), func(context.Context, host) host {

@@ -16,6 +16,7 @@ import (
 	"hive/fsm"
 	"hive/fsm/fsmtest"
 	"hive/index"
+	"hive/internal/bubble"
 	"hive/internal/peerrpc"
 	"hive/internal/peerrpc/peerrpctest"
 )
@@ -60,7 +61,7 @@ func (n *node) openViews() int {
 }
 
 func withCluster(t *testing.T, test func(*cluster)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := &cluster{T: t, control: fsmtest.New(t, fsm.Control), state: fsmtest.New(t, fsm.Index)}
 		c.a, c.b, c.c = c.start(), c.start(), c.start()
 		c.group.Nodes = []fsm.NodeID{"a", "b", "c"}

@@ -10,11 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hive/internal/bubble"
 	"hive/internal/fair"
 )
 
 func TestABusyTenantDelaysOnlyItsOwnLongEvaluations(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var p Pool
 		busy, other := fair.WithTenant(t.Context(), "busy"), fair.WithTenant(t.Context(), "other")
 		results := make(chan error, cap(p.seatsOf("busy")))

@@ -2,8 +2,9 @@ package clock
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"hive/internal/bubble"
 )
 
 const day = 24 * time.Hour
@@ -51,7 +52,7 @@ func want(t *testing.T, now, expiry time.Duration, hosts ...*host) {
 }
 
 func TestOneWrongClockChangesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		for size := 2; size <= 5; size++ {
 			for _, offset := range []time.Duration{time.Minute, -time.Minute, 100 * day, -100 * day} {
 				hosts := newCluster(size)
@@ -74,7 +75,7 @@ func TestOneWrongClockChangesNothing(t *testing.T) {
 }
 
 func TestExpiryWaitsWhenAllClocksJump(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		for size := 1; size <= 3; size++ {
 			hosts := newCluster(size)
 			set := func(offset, wait time.Duration) {
@@ -105,7 +106,7 @@ func TestExpiryWaitsWhenAllClocksJump(t *testing.T) {
 }
 
 func TestARestartDoesNotHideAJump(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ahead := newHost(100*day, time.Now())
 		want(t, 100*day, 0, ahead)
 		compare(ahead)
@@ -118,7 +119,7 @@ func TestARestartDoesNotHideAJump(t *testing.T) {
 }
 
 func TestANodeThatWasDownForLongBelievesTheOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		hosts := append(newCluster(2), newHost(0, time.Now().Add(-30*day)))
 		compare(hosts...)
 		want(t, 0, 0, hosts...)

@@ -8,10 +8,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"hive/internal/bubble"
 )
 
 func TestTenantsGetEqualSharesWhateverTheirConcurrency(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := NewSemaphore(160)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -42,7 +44,7 @@ func TestTenantsGetEqualSharesWhateverTheirConcurrency(t *testing.T) {
 }
 
 func TestAStalledTenantLeavesHeadroom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := NewSemaphore(16)
 		take := func(tenant string) (n int) {
 			ctx, cancel := context.WithTimeout(WithTenant(t.Context(), tenant), time.Second)

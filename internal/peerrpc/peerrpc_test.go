@@ -13,6 +13,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"hive/internal/bubble"
 	"hive/internal/peerrpc/peerrpctest"
 )
 
@@ -25,7 +26,7 @@ type echo struct {
 }
 
 func withEcho(t *testing.T, test func(*testing.T, *echo)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		e := &echo{}
 		e.Host = peerrpctest.Start(t, Server{Admit: func(net.Conn) bool { return !e.removed.Load() }, Handle: e.handle}.Serve)
 		e.client = NewClient(e.Connect)

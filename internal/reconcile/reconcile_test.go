@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"hive/internal/bubble"
 	"hive/internal/supervise"
 )
 
@@ -45,7 +45,7 @@ func (h *harness) expect(t *testing.T, l Loop, want ...float64) {
 		}
 		return nil
 	}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		h.start = time.Now()
 		supervisor := supervise.New(l.Log)
 		ctx, cancel := context.WithTimeout(supervisor.Context(t.Context()), 25*time.Second)

@@ -11,12 +11,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hive/internal/bubble"
 	"hive/raftnode"
 )
 
 // supervised runs a test with a running Supervisor and a fake clock.
 func supervised(t *testing.T, test func(context.Context, *testing.T, *Supervisor)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := New(slog.New(slog.DiscardHandler))
 		go s.Run(t.Context()) //nolint:errcheck // it always returns nil
 		test(s.Context(t.Context()), t, s)

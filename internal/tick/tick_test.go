@@ -2,12 +2,13 @@ package tick
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"hive/internal/bubble"
 )
 
 func TestOtherEventsDoNotPostponeATick(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		start := time.Now() // midnight
 		for want := time.Minute; want <= 3*time.Minute; {
 			select {

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/osrg/gobgp/v4/pkg/packet/bgp"
+
+	"hive/internal/bubble"
 )
 
 // end is a node's end of a connection.
@@ -201,7 +203,7 @@ func (r *router) wants(c net.Conn, list ...string) {
 }
 
 func TestAPeerHearsOfTheRoutesOfItsVersion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := &router{t, 4200000001, make(chan net.Conn, 1)}
 		four := Peer{Address: netip.MustParseAddr("192.0.2.1"), ASN: r.asn, Own: 64512}
 		s, set, stop := speak(t, r, four)
@@ -243,7 +245,7 @@ func TestAPeerHearsOfTheRoutesOfItsVersion(t *testing.T) {
 }
 
 func TestASessionThatDoesNotComeUpSaysWhy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := &router{t, 65001, make(chan net.Conn, 1)}
 		p := Peer{Address: netip.MustParseAddr("192.0.2.1"), ASN: 65002, Own: 64512}
 		s, _, stop := speak(t, r, p)
@@ -274,7 +276,7 @@ func TestASessionThatDoesNotComeUpSaysWhy(t *testing.T) {
 }
 
 func TestARouteRefreshLosesNoWithdrawal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const announced = "+203.0.113.5/32 via 192.0.2.11 path [64512]"
 		r := &router{t, 65001, make(chan net.Conn, 1)}
 		s, _, stop := speak(t, r, Peer{Address: netip.MustParseAddr("192.0.2.1"), ASN: r.asn, Own: 64512})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/bubble"
 	"hive/net/nettest"
 )
 
@@ -36,7 +37,7 @@ type cluster struct {
 }
 
 func simulate(t *testing.T, nodes []fsm.NodeID, test func(*cluster)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := &cluster{World: nettest.New(t, nodes...), t: t, nodes: map[fsm.NodeID]condition{}}
 		c.propose(&fsm.RaiseLevel{Level: 3})
 		b := fsm.LoadBalancer{ID: "elb-1", Account: c.Account(1), Name: "b", VPC: nettest.VPC(1)}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"hive/internal/bubble"
 	"hive/shard"
 )
 
@@ -21,7 +21,7 @@ func (n startingNode) Presence(context.Context, []shard.Ref) ([]shard.Presence, 
 }
 
 func TestAFillWaitsForAStartingNodeButNotForADeadOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		for delay, want := range map[time.Duration]shard.Presence{2 * time.Second: shard.Lost, time.Hour: shard.Away} {
 			got, err := awaitPresence(t.Context(), startingNode{time.Now().Add(delay)}, make([]shard.Ref, 1))
 			if err != nil || !slices.Equal(got, []shard.Presence{want}) {

@@ -9,11 +9,12 @@ import (
 
 	"hive/fsm"
 	"hive/fsm/fsmtest"
+	"hive/internal/bubble"
 )
 
 // The cleanup of the group would hang if a read of its state were left open.
 func TestAPinKeepsItsStateOnlyWhileItIsRenewed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		must := func(err error) {
 			t.Helper()
 			if err != nil {

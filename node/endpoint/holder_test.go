@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/bubble"
 )
 
 // host is a simulated node, with an address that expires as in the kernel.
@@ -111,7 +112,7 @@ func TestTheAddressMovesToExactlyOneHostAndStays(t *testing.T) {
 		"drained": {func(h *host) { h.drained.Store(true) }, 2 * time.Second},
 		"broken":  {func(h *host) { h.broken.Store(true) }, 2 * time.Second},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			hosts := startHosts(t)
 			first := holderAfter(t, hosts, 10*time.Second)
 			if first == nil {
@@ -132,7 +133,7 @@ func TestTheAddressMovesToExactlyOneHostAndStays(t *testing.T) {
 }
 
 func TestNoHostHasTheAddressWithoutAMajority(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		hosts := startHosts(t)
 		holderAfter(t, hosts, 10*time.Second)
 		hosts["a"].cut.Store(true)
@@ -148,7 +149,7 @@ func TestNoHostHasTheAddressWithoutAMajority(t *testing.T) {
 }
 
 func TestARestartedVoterGrantsOnlyRenewalsAtFirst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := NewLease("a", nil, nil)
 		if l.vote(request{Node: "b"}) == 0 || l.vote(request{Node: "c", Renew: true}) != 0 {
 			t.Error("the voter ignores what it may have granted before")

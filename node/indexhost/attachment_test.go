@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"hive/fsm"
 	"hive/index"
+	"hive/internal/bubble"
 	"hive/raftnode"
 )
 
@@ -36,7 +36,7 @@ func TestDrainingRepeatsOnlyProposalsThatWereNotRecorded(t *testing.T) {
 		{slowGroup{delay: time.Minute, err: raftnode.ErrNoLeader}, fsm.ErrMoved},
 		{slowGroup{delay: time.Minute, err: unknown}, unknown},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			a, answer, began := attach(index.New(index.Config{}), c.group), make(chan error), time.Now()
 			go func() { answer <- a.Propose(t.Context(), nil) }()
 			a.drain(t.Context())

@@ -8,6 +8,7 @@ import (
 
 	"hive/fsm"
 	"hive/fsm/fsmtest"
+	"hive/internal/bubble"
 )
 
 type control struct{ *fsmtest.Group }
@@ -15,7 +16,7 @@ type control struct{ *fsmtest.Group }
 func (c control) Recall(fn func(*fsm.View) error) error { return c.View(fn) }
 
 func TestAJoinerDoesNotActOnTheStateBeforeItsAdmission(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		group := fsmtest.New(t, fsm.Control)
 		cache := &Cache{cfg: Config{Control: control{group}}, fileEpoch: 2}
 		var started atomic.Bool

@@ -6,10 +6,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hive/internal/bubble"
 	"hive/node/admin"
 )
 
-func TestALogLevelExpires(t *testing.T) { synctest.Test(t, testLogLevelExpires) }
+func TestALogLevelExpires(t *testing.T) { bubble.Test(t, testLogLevelExpires) }
 
 func testLogLevelExpires(t *testing.T) {
 	level := &slog.LevelVar{}

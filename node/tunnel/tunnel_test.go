@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/bubble"
 )
 
 // haltedGuest accepts the end of its input, and neither answers nor closes.
@@ -17,7 +18,7 @@ type haltedGuest struct{ net.Conn }
 func (haltedGuest) CloseWrite() error { return nil }
 
 func TestAConnectionToAHaltedGuestEndsWithTheNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		client, conn := net.Pipe()
 		toGuest, guest := net.Pipe()
 		defer guest.Close()

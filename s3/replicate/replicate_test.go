@@ -13,17 +13,18 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hive/fsm"
+	"hive/internal/bubble"
 )
 
-func bubble(t *testing.T, name string, test func(t *testing.T, r *rig)) {
+func simulate(t *testing.T, name string, test func(t *testing.T, r *rig)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) { test(t, newRig(t)) })
+		bubble.Test(t, func(t *testing.T) { test(t, newRig(t)) })
 	})
 }
 
 func TestRulesChooseWhatIsCopiedAndHow(t *testing.T) {
-	bubble(t, "filters", func(_ *testing.T, r *rig) {
+	simulate(t, "filters", func(_ *testing.T, r *rig) {
 		r.replicate(
 			rule(1, "near", func(x *types.ReplicationRule) { x.Filter.Prefix = aws.String("a/") }),
 			rule(2, "far", func(x *types.ReplicationRule) {
@@ -39,7 +40,7 @@ func TestRulesChooseWhatIsCopiedAndHow(t *testing.T) {
 		r.want("near", "a/1 both", "a/1 deleted", "a/2 near")
 		r.want("far", "a/1 both", "a3 far")
 	})
-	bubble(t, "priorities", func(t *testing.T, r *rig) {
+	simulate(t, "priorities", func(t *testing.T, r *rig) {
 		class := func(c types.StorageClass, prefix string) func(*types.ReplicationRule) {
 			return func(x *types.ReplicationRule) { x.Destination.StorageClass, x.Filter.Prefix = c, &prefix }
 		}
@@ -59,7 +60,7 @@ func TestRulesChooseWhatIsCopiedAndHow(t *testing.T) {
 }
 
 func TestVersionsOfAKeyArriveInTheirOrder(t *testing.T) {
-	bubble(t, "order", func(_ *testing.T, r *rig) {
+	simulate(t, "order", func(_ *testing.T, r *rig) {
 		r.replicate(rule(1, "far", nil))
 		held := make(chan struct{})
 		r.set(func() { r.held = held })
@@ -78,7 +79,7 @@ func TestVersionsOfAKeyArriveInTheirOrder(t *testing.T) {
 }
 
 func TestADestinationThatFailsHoldsUpNoOther(t *testing.T) {
-	bubble(t, "away", func(t *testing.T, r *rig) {
+	simulate(t, "away", func(t *testing.T, r *rig) {
 		r.replicate(rule(1, "near", nil), rule(2, "far", nil))
 		r.set(func() {
 			r.answer = func(bucket, _ string) (int, string) {
@@ -108,7 +109,7 @@ func TestADestinationThatFailsHoldsUpNoOther(t *testing.T) {
 }
 
 func TestARefusedCopyFailsAloneAndCanBeRepeated(t *testing.T) {
-	bubble(t, "refused", func(t *testing.T, r *rig) {
+	simulate(t, "refused", func(t *testing.T, r *rig) {
 		r.replicate(rule(1, "far", nil))
 		tries := 0
 		r.set(func() {
@@ -151,7 +152,7 @@ func TestARefusedCopyFailsAloneAndCanBeRepeated(t *testing.T) {
 }
 
 func TestANewLeaderMakesTheCopiesThatAreDue(t *testing.T) {
-	bubble(t, "leader", func(_ *testing.T, r *rig) {
+	simulate(t, "leader", func(_ *testing.T, r *rig) {
 		r.replicate(rule(1, "far", nil))
 		r.set(func() { r.answer = func(string, string) (int, string) { return http.StatusServiceUnavailable, "" } })
 		var want []string
@@ -190,7 +191,7 @@ func (r *rig) notices() (out []string) {
 }
 
 func TestThereAreNoticesAboutCopiesThatFailOrAreLate(t *testing.T) {
-	bubble(t, "notices", func(t *testing.T, r *rig) {
+	simulate(t, "notices", func(t *testing.T, r *rig) {
 		minutes := &types.ReplicationTimeValue{Minutes: aws.Int32(15)}
 		r.replicate(rule(1, "near", nil), rule(2, "far", func(x *types.ReplicationRule) {
 			x.Destination.Metrics = &types.Metrics{Status: types.MetricsStatusEnabled, EventThreshold: minutes}
@@ -229,7 +230,7 @@ func TestThereAreNoticesAboutCopiesThatFailOrAreLate(t *testing.T) {
 }
 
 func TestANodeSendsNoFasterThanItMay(t *testing.T) {
-	bubble(t, "rate", func(t *testing.T, r *rig) {
+	simulate(t, "rate", func(t *testing.T, r *rig) {
 		r.replicate(rule(1, "far", nil))
 		r.rate.Store(100_000)
 		for i := range 10 {
@@ -250,7 +251,7 @@ func TestANodeSendsNoFasterThanItMay(t *testing.T) {
 
 // TestALargeSearchGoesOnAtTheNextLeader also proves that each version is found once.
 func TestALargeSearchGoesOnAtTheNextLeader(t *testing.T) {
-	bubble(t, "search", func(_ *testing.T, r *rig) {
+	simulate(t, "search", func(_ *testing.T, r *rig) {
 		var want []string
 		for i := range 1200 {
 			key := fmt.Sprint("k", i)

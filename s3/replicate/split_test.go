@@ -19,7 +19,7 @@ func (r *rig) beginSplit() fsm.GroupID {
 
 func TestVersionsAreCopiedOnceAndInOrderAcrossASplit(t *testing.T) {
 	for _, step := range []index.Step{index.Released, index.Adopted, index.Dropped, index.Finished} {
-		bubble(t, fmt.Sprint(step), func(t *testing.T, r *rig) {
+		simulate(t, fmt.Sprint(step), func(t *testing.T, r *rig) {
 			r.replicate(rule(1, "far", nil))
 			slow := make(chan struct{})
 			r.set(func() { r.held = slow })
@@ -44,7 +44,7 @@ func TestVersionsAreCopiedOnceAndInOrderAcrossASplit(t *testing.T) {
 }
 
 func TestAResyncFindsKeysThatAreInTransit(t *testing.T) {
-	bubble(t, "resync", func(t *testing.T, r *rig) {
+	simulate(t, "resync", func(t *testing.T, r *rig) {
 		var want []string
 		for _, key := range []string{"a", "u", "v", "w", "x", "y", "z"} {
 			r.put(key, "1", "")

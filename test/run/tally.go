@@ -212,8 +212,8 @@ func (r *reader) packageEnd(e event, id string) {
 	}
 }
 
-// cause matches what a test says when it fails, and the beginning of a panic or of a race detector's report.
-var cause = regexp.MustCompile(`^\s+[\w.-]+\.go:\d+: |^panic: |^WARNING: DATA RACE`)
+// cause matches what a test says when it fails, and the beginning of a crash or of a race detector's report.
+var cause = regexp.MustCompile(`^\s+[\w.-]+\.go:\d+: |^(panic|fatal error|SIG[A-Z]+|ThreadSanitizer): |^WARNING: DATA RACE`)
 
 // causeLines is how many lines the summary keeps of each end of a failed test's output.
 const causeLines = 4

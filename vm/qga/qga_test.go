@@ -10,13 +10,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"hive/internal/bubble"
 )
 
 // freezeWith freezes a guest that responds to each request with the next text. ID stands for the request's id.
 func freezeWith(t *testing.T, responses ...string) (count int64, err error) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ours, theirs := net.Pipe()
 		go func() {
 			requests := bufio.NewScanner(theirs)

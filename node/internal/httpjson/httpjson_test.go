@@ -7,8 +7,9 @@ import (
 	"net"
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"hive/internal/bubble"
 )
 
 // pipes is a listener without a network, on which synctest's clock can advance.
@@ -31,7 +32,7 @@ func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
 }
 
 func TestASlowResponseIsAwaitedButASilentPeerIsNot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		listener := make(pipes)
 		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/silent" {

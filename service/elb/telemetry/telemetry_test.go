@@ -10,10 +10,10 @@ import (
 	"net/netip"
 	"regexp"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"hive/fsm"
+	"hive/internal/bubble"
 	"hive/net/nettest"
 	"hive/service/cloudwatch/points"
 )
@@ -42,7 +42,7 @@ func unzip(t *testing.T, o Object) string {
 }
 
 func TestAFileIsRetriedUnderItsKeyAndAtShutdown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		var tries []Object
