@@ -54,7 +54,7 @@ var decided = func() map[string]*rawTable {
 		EndpointCertificates.raw, ACMEAccounts.raw, SSOProviders.raw, IdentitySigners.raw, DelegationSets.raw,
 		DNSHealthChecks.raw, AccountCAs.raw, CertificateOrders.raw, NotificationTargets.raw, ReplicationTargets.raw,
 		DeclinedNetworks.raw, AddressPools.raw, BGPPeers.raw, HostedZones.raw, RecordSets.raw, ZoneChanges.raw,
-		LaunchTemplateVersions.raw, ImageAliases.raw, KeyRings.raw, EBSSettingsOf.raw,
+		LaunchTemplateVersions.raw, ImageAliases.raw, CatalogReleases.raw, KeyRings.raw, EBSSettingsOf.raw,
 		EC2SettingsOf.raw, resourceTags.raw, BucketConfigs.raw, BucketAccesses.raw, KeyAliases.raw, KeyGrants.raw,
 		JobReports.raw, AccessPoints.raw, AccountBlocks.raw, InventoryRuns.raw, Placings.raw, ScrapeTokens.raw,
 		TargetHealths.raw,

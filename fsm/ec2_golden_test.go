@@ -30,7 +30,7 @@ var ec2Golden = func() []Command {
 
 // added lists fields that records got after the first release. Commands of that time never write them, so their bytes are without them.
 var added = map[string][]string{
-	"Instance":        {"Unstopped", "NameA", "NameAAAA", "NamedByID", "Detailed", "StaysDown", "PlacementGroup", "Partition", "CapacityReservation", "CapacityPreference", "CapacityTarget", "Standard", "CPU", "TPM", "SecureBoot", "Hardware", "GPUs", "Devices", "SpotRequest", "Hibernation"},
+	"Instance":        {"Unstopped", "NameA", "NameAAAA", "NamedByID", "Detailed", "StaysDown", "PlacementGroup", "Partition", "CapacityReservation", "CapacityPreference", "CapacityTarget", "Standard", "CPU", "TPM", "SecureBoot", "Hardware", "GPUs", "Devices", "SpotRequest", "Hibernation", "Nested"},
 	"Recover":         {"Heads"},
 	"NodeCapacity":    {"GPUs"},
 	"RenameObject":    {"Receipt"},
@@ -55,9 +55,9 @@ var added = map[string][]string{
 
 	"Attachment":   {"Generation", "Grows"},
 	"DetachVolume": {"Instance"},
-	"ModifyVolume": {"Multi"},
+	"ModifyVolume": {"Multi", "Requested"},
 
-	"Volume":         {"Modification", "AutoEnableIO", "Key", "Move", "Moves", "Fast", "Multi", "Others", "Shares", "RecycledBy", "KeyName"},
+	"Volume":         {"Modification", "AutoEnableIO", "Key", "Move", "Moves", "Fast", "Multi", "Others", "Shares", "RecycledBy", "KeyName", "Requested"},
 	"Snapshot":       {"Key", "Public", "Users", "Lock", "Recoded", "Set", "Fast", "RecycledBy", "AfterShutdown", "KeyName"},
 	"Crypt":          {"KeyAlias"},
 	"DeleteSnapshot": {"Now", "Recycle"},

@@ -8,6 +8,7 @@ type Publisher struct {
 	// Reference ("debian:12") and Checksum identify the source of a pulled image.
 	Reference string `cbor:"3,keyasint,omitempty"`
 	Checksum  string `cbor:"4,keyasint,omitempty"`
+	Seed      string `cbor:"5,keyasint,omitempty"` // the default for Hardware.Seed
 }
 
 // ImagePull is the part of an import task that an operator has started from the image catalog.
@@ -67,3 +68,12 @@ const PublicPath = "/aws/"
 
 // ImageAliases has the public parameters. The key is the name.
 var ImageAliases = NewTable(Schema[string, ImageAlias]{Name: "image-alias"})
+
+// CatalogRelease is a release of a distribution that an operator has added to the image catalog.
+type CatalogRelease struct {
+	Meta
+	Variables []string `cbor:"1,keyasint,omitempty"` // NAME=VALUE, for the distribution's placeholders
+}
+
+// CatalogReleases has the added releases. The key is NAME:VERSION.
+var CatalogReleases = NewTable(Schema[string, CatalogRelease]{Name: "catalog-release"})

@@ -116,6 +116,9 @@ type Instance struct {
 
 	SpotRequest SpotRequestID `cbor:"60,keyasint,omitempty"` // set for a Spot Instance
 	Hibernation bool          `cbor:"61,keyasint,omitempty"` // HibernationOptions.Configured, which is only reported back
+	// Nested says whether the guest can run a hypervisor. It is nil for instances launched before level 4, which can
+	// if their host allows it.
+	Nested *bool `cbor:"62,keyasint,omitempty"`
 }
 
 // CPUOptions are the processors of an instance that has fewer than its type.
@@ -126,6 +129,9 @@ type CPUOptions struct {
 
 // GuestVCPUs returns how many processors the guest sees. VCPUs count for capacity and quotas.
 func (i *Instance) GuestVCPUs() int { return cmp.Or(i.CPU.Cores*i.CPU.Threads, i.VCPUs) }
+
+// Nests reports whether the instance requires nested virtualization.
+func (i *Instance) Nests() bool { return i.Nested != nil && *i.Nested }
 
 // ResolvesByID reports whether the name with the instance's id has an A record.
 func (x *Instance) ResolvesByID() bool { return x.NameA == nil || *x.NameA }

@@ -67,6 +67,8 @@ type Volume struct {
 	Fast         bool                `cbor:"23,keyasint,omitempty"` // its snapshot had fast restores in its zone
 
 	KeyName string `cbor:"24,keyasint,omitempty"` // its KMS key as requested, or the ARN; "" before level 3
+	// Requested is the size in GiB that the owner asked for, if the image's disk made the volume larger.
+	Requested int64 `cbor:"25,keyasint,omitempty"`
 
 	Multi  bool         `cbor:"40,keyasint,omitempty"` // several instances may have it; see multiattach.go
 	Others []Attachment `cbor:"41,keyasint,omitempty"` // the attachments besides Attachment, in no order

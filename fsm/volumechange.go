@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // VolumeModification is the last change of a volume's size or performance. The target is in the volume's record itself.
 type VolumeModification struct {
@@ -13,6 +16,10 @@ type VolumeModification struct {
 	Generation uint64 `cbor:"7,keyasint,omitempty"` // of the volume at the change; an owner of a later one begins with the new size
 	Multi      bool   `cbor:"8,keyasint,omitempty"` // before the change
 }
+
+// ReportedSize returns the size in GiB that EC2 reports. Terraform would try to shrink a volume that reports more than
+// it asked for.
+func (x Volume) ReportedSize() int64 { return cmp.Or(x.Requested, x.Size) }
 
 // Modifying reports whether a guest that has the volume does not yet see its new size.
 func (x Volume) Modifying(v *View) bool {
@@ -47,6 +54,7 @@ type ModifyVolume struct {
 	Throughput int32     `cbor:"6,keyasint,omitempty"`
 	Now        int64     `cbor:"7,keyasint"`           // Unix ms
 	Multi      *bool     `cbor:"8,keyasint,omitempty"` // enables or disables multi-attach; nil: it stays
+	Requested  int64     `cbor:"9,keyasint,omitempty"` // see Volume.Requested
 }
 
 // Check refuses a volume that the account does not have (ErrNotFound), a smaller size (ErrInvalid), a volume that is being modified
@@ -66,7 +74,10 @@ func (c *ModifyVolume) Check(v *View) error {
 
 func (c *ModifyVolume) Record(w *Writer) {
 	x, _ := Volumes.Get(&w.View, c.ID)
-	m := &VolumeModification{Size: x.Size, Type: x.Type, IOPS: x.IOPS, Throughput: x.Throughput, Started: c.Now, Generation: x.Generation, Multi: x.Multi}
+	m := &VolumeModification{
+		Size: x.ReportedSize(), Type: x.Type, IOPS: x.IOPS, Throughput: x.Throughput, Started: c.Now,
+		Generation: x.Generation, Multi: x.Multi,
+	}
 	if c.Size == x.Size || !VolumeInService(&w.View, x) {
 		m.Ended = c.Now
 	} else if x.Multi {
@@ -79,6 +90,7 @@ func (c *ModifyVolume) Record(w *Writer) {
 		x.Multi = *c.Multi
 	}
 	x.Size, x.Type, x.IOPS, x.Throughput, x.Modification = c.Size, c.Type, c.IOPS, c.Throughput, m
+	x.Requested = c.Requested
 	Volumes.Put(w, c.ID, x)
 }
 
