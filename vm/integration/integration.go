@@ -30,6 +30,8 @@ func Credentials(url string) map[string]string {
 			file("hive-guest/names.sh", namesScript) +
 			file("hive-guest/endpoint.sh", strings.ReplaceAll(endpointScript, "@URL@", url)) +
 			file("systemd/system/hive-endpoint.service", endpointUnit) +
+			// After an initrd with systemd, the disks are already known and pull in no unit.
+			"L " + run + "/systemd/system/sysinit.target.wants/hive-endpoint.service - - - - ../hive-endpoint.service\n" +
 			file("udev/rules.d/70-hive.rules", rules),
 		// Since version 24.3, cloud-init runs all stages in one process, which can start before udev.
 		"systemd.unit-dropin.cloud-init-main.service": "[Service]\nEnvironment=AWS_ENDPOINT_URL=" + url + "\n",
