@@ -89,10 +89,13 @@ require github.com/aws/aws-sdk-go-v2/service/cloudwatchlogs v1.92.0
 
 require (
 	github.com/aws/aws-sdk-go-v2/service/rds v1.132.1
+	github.com/diskfs/go-diskfs v1.9.4
 	github.com/jackc/pgx/v5 v5.13.0
+	go.yaml.in/yaml/v3 v3.0.6
 )
 
 require (
+	github.com/djherbis/times v1.6.0 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
 	github.com/jackc/puddle/v2 v2.2.3 // indirect
