@@ -16,12 +16,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hive/fsm"
 	"hive/internal/supervise"
 	"hive/internal/tick"
 	"hive/vm/cgroup"
+	"hive/vm/qemu"
 )
 
 // Group is the Raft group "control".
@@ -104,6 +106,12 @@ type Config struct {
 
 	// Reach probes the primary interface of a guest, and counts the packets that came from it. nil: no probes.
 	Reach func(fsm.InstanceID) (replied bool, sent uint64, err error)
+	// Threads returns the threads per core of an instance type. nil: one.
+	Threads func(instanceType string) int
+	// Processors returns those of all nodes with KVM, for a CPU baseline. nil: only this host's counts.
+	Processors func() []qemu.Processor
+	// Probed is called when Abilities have changed. It may be nil.
+	Probed func()
 
 	StopTimeout      time.Duration // from the power button to the kill, for a stop or a reboot; default 1 minute
 	TerminateTimeout time.Duration // the same for a termination; default 3 s
@@ -122,6 +130,10 @@ type Agent struct {
 	probed   chan struct{} // closed when host is known
 	workers  supervise.WaitGroup
 
+	halting   chan struct{} // closed by beginHalt
+	beginHalt func()
+	haltLimit atomic.Int64 // a time.Duration
+
 	mu      sync.Mutex      // guards the fields below
 	life    context.Context // Run's; nil before
 	host    host
@@ -133,11 +145,13 @@ type Agent struct {
 
 // host describes how guests run on this node.
 type host struct {
-	binary  string // the QEMU that was probed
-	accel   string // empty until the probe has ended
-	why     string
-	sandbox bool // QEMU may make only some system calls
-	jail    bool // QEMU runs as a user of its own; see package jail
+	binary    string // the QEMU that was probed
+	accel     string // empty until the probe has ended
+	why       string
+	sandbox   bool // QEMU may make only some system calls
+	jail      bool // QEMU runs as a user of its own; see package jail
+	awaitsKVM bool // the node has had KVM, and starts no guests of its architecture without it
+	processor qemu.Processor
 }
 
 // New returns an agent and creates its directories.
@@ -171,9 +185,10 @@ func New(cfg Config) (*Agent, error) {
 	if err != nil {
 		return nil, err
 	}
+	halting := make(chan struct{})
 	return &Agent{
 		cfg: cfg, cgroups: cgroups, launches: make(chan struct{}, cfg.Launches), probed: make(chan struct{}), guests: map[fsm.InstanceID]*guest{},
-		loadErrors: map[fsm.InstanceID]string{},
+		loadErrors: map[fsm.InstanceID]string{}, halting: halting, beginHalt: sync.OnceFunc(func() { close(halting) }),
 	}, nil
 }
 
@@ -226,6 +241,9 @@ func pause(ctx context.Context, d time.Duration) {
 func (a *Agent) Accel() (accel, why string) {
 	a.mu.Lock()
 	accel, why = a.host.accel, a.host.why
+	if a.host.awaitsKVM {
+		accel = "waiting for kvm"
+	}
 	a.mu.Unlock()
 	if accel != "" && a.cgroups.Check() != nil {
 		why += "; a busy instance can slow down the others: run `hive doctor`"

@@ -74,7 +74,7 @@ func (g *guest) verdict(r record) *fsm.ObserveInstance {
 			o.State = fsm.InstanceTerminated
 		}
 		o.Reason = internal("Internal error on launch: " + g.st.Failure)
-	case g.st.Off:
+	case g.poweredItselfOff(r):
 		if r.OnShutdown == "terminate" {
 			o.State = fsm.InstanceTerminated
 		}
@@ -90,7 +90,8 @@ func (g *guest) verdict(r record) *fsm.ObserveInstance {
 
 // lost tells whether the process ended although neither the owner nor the guest had asked for it.
 func (g *guest) lost(r record) bool {
-	return (r.State == fsm.InstanceRunning || r.State == fsm.InstancePending) && g.st.Failure == "" && !g.st.Off && g.st.End == nil
+	wanted := r.State == fsm.InstanceRunning || r.State == fsm.InstancePending
+	return wanted && g.st.Failure == "" && !g.poweredItselfOff(r) && g.st.End == nil
 }
 
 // crashes returns the number of consecutive crashes of QEMU, including this one. An end that no daemon saw does not

@@ -48,7 +48,9 @@ type guest struct {
 	placed  bool                      // this daemon has seen to QEMU's cgroup
 	left    bool                      // the guest was running when the goroutine ended; read after that
 
-	thawFailed time.Time // the last attempt; zero: none has failed
+	halting    bool        // this step belongs to Halt
+	halted     atomic.Bool // Halt has nothing left to do for it
+	thawFailed time.Time   // the last attempt; zero: none has failed
 
 	mu   sync.Mutex // guards the fields below
 	mon  *qmp.Conn  // nil: not connected
@@ -71,6 +73,8 @@ type record struct {
 	variables fsm.UEFIVariables
 	// newDevices allows the guest agent's port, multiqueue and vhost-net. With them, a guest cannot migrate to 0.2.0.
 	newDevices bool
+	// newCPU allows threads and the additions to a CPU baseline. With them, a guest cannot migrate to 0.3.0.
+	newCPU bool
 
 	recovered bool // the node made the last start, not the owner
 	crashes   int  // consecutive crashes of QEMU before that start
@@ -89,7 +93,7 @@ func (g *guest) lookAs(node fsm.NodeID) (record, error) {
 			r.more = secondary(v, r.Instance)
 			r.disks = fsm.VolumesOf(v, g.id)
 			r.variables, _ = fsm.VariablesOf.Get(v, g.id)
-			r.newDevices = fsm.LevelReached(v, 3)
+			r.newDevices, r.newCPU = fsm.LevelReached(v, 3), fsm.LevelReached(v, 4)
 			var recovery fsm.Recovery
 			recovery, r.recovered = fsm.Recoveries.Get(v, g.id)
 			r.crashes = recovery.Crashes
@@ -115,8 +119,15 @@ const (
 // run manages the guest until ctx ends or nothing of it is left on the node.
 func (g *guest) run(ctx context.Context) {
 	defer g.release()
+	live, cancel := g.a.untilHalt(ctx)
+	defer cancel()
 	for finished := false; !finished && ctx.Err() == nil; {
-		g.unlessQuarantined(ctx, func() { finished = g.iterate(ctx) })
+		step, done := live, func() {}
+		if g.halting = g.a.isHalting(); g.halting {
+			step, done = context.WithTimeout(ctx, haltStep)
+		}
+		g.unlessQuarantined(step, func() { finished = g.iterate(step) })
+		done()
 	}
 }
 
@@ -125,7 +136,7 @@ func (g *guest) iterate(ctx context.Context) bool {
 	wait, done, err := g.step(ctx)
 	g.tell()
 	if ctx.Err() != nil {
-		return true
+		return false
 	}
 	if err != nil {
 		g.complain(err)
@@ -136,7 +147,7 @@ func (g *guest) iterate(ctx context.Context) bool {
 	if done && g.a.forget(g) {
 		return true
 	}
-	if g.monitor() != nil && g.since(g.drained) >= consoleEvery {
+	if g.monitor() != nil && !g.halting && g.since(g.drained) >= consoleEvery {
 		g.keepConsole(ctx)
 		g.boundLog()
 		if err := errors.Join(g.keepVariables(ctx, false), g.keepTPM(ctx)); err != nil {
@@ -221,6 +232,9 @@ func (g *guest) step(ctx context.Context) (wait time.Duration, done bool, err er
 		g.set("")
 		err := g.tidy(r)
 		return 0, err == nil, err
+	case g.halting:
+		wait, err := g.halt(ctx, r)
+		return wait, false, err
 	case g.st == nil && r.State != fsm.InstancePending:
 		g.st = stateOf(r) // the process has ended, and its resources were never closed
 		return soon, false, g.settle(ctx, r)
@@ -266,30 +280,21 @@ func (g *guest) tend(ctx context.Context, r record) (time.Duration, error) {
 	if !g.ending.quit.IsZero() { // the guest has powered itself off
 		return g.pull(ctx)
 	}
-	if err := g.connect(ctx); err != nil {
-		return 0, err
-	}
-	status, err := g.status(ctx)
+	status, err := g.observe(ctx)
 	if err != nil {
 		return 0, err
 	}
 	g.check.status = status
-	if status == leaving || status == paused || status == stayed { // the daemon that was moving it has ended
+	switch {
+	case status.heldByMigration(): // the daemon that was moving it has ended
 		return soon, g.comeBack(ctx)
-	}
-	off, err := g.noteOff(status)
-	if err != nil {
-		return 0, err
-	}
-	if off && r.Reboots == g.st.Reboots {
+	case g.poweredItselfOff(r):
 		g.log.Info("the guest has powered itself off")
 		return g.pull(ctx)
-	}
-	if r.State == fsm.InstancePending {
+	case r.State == fsm.InstancePending:
 		return soon, g.running(ctx)
-	}
-	if r.Reboots != g.st.Reboots {
-		return g.reboot(ctx, r, off)
+	case r.Reboots != g.st.Reboots, status == off, status == wasReset: // the latter: an earlier daemon was interrupted
+		return g.reboot(ctx, r, status)
 	}
 	wait, err := g.plugVolumes(ctx, r)
 	again, err2 := g.plugInterfaces(ctx, r)

@@ -12,6 +12,7 @@ import (
 
 	"hive/fsm"
 	"hive/vm/qemu"
+	"hive/vm/seed"
 	"hive/vm/swtpm"
 )
 
@@ -95,8 +96,8 @@ func (g *guest) start(ctx context.Context, r record) error {
 	if err != nil {
 		return err
 	}
-	if g.a.cfg.Baseline != nil && r.Arch == qemu.X86 {
-		spec.CPU.Baseline = g.a.cfg.Baseline()
+	if spec.CPU, err = g.a.chooseCPU(r, spec.Accel); err != nil {
+		return err
 	}
 	if spec.Offloads, err = qemu.PinnedOffloads(ctx, spec.Binary); err != nil {
 		return fmt.Errorf("%w: %w", errStart, err)
@@ -148,6 +149,8 @@ func (g *guest) launchQEMU(ctx context.Context, spec qemu.Spec, taps []*os.File)
 	}
 	mark := proc.Mark()
 	g.proc, g.st.Process, g.st.Accel, g.st.Baseline = proc, &mark, spec.Accel, spec.CPU.Baseline
+	g.st.CPU = spec.CPU
+	g.st.CPU.Properties = nil
 	if err := g.save(); err != nil {
 		return err
 	}
@@ -209,6 +212,9 @@ func (g *guest) spec(r record) (qemu.Spec, error) {
 	g.a.mu.Lock()
 	h := g.a.host
 	g.a.mu.Unlock()
+	if h.awaitsKVM && r.Arch == qemu.HostArch() {
+		return qemu.Spec{}, fmt.Errorf("the node is waiting for KVM: %s", h.why)
+	}
 	binary, err := qemu.FindEmulator(r.Arch)
 	if err != nil {
 		return qemu.Spec{}, err
@@ -220,6 +226,12 @@ func (g *guest) spec(r record) (qemu.Spec, error) {
 	}
 	if r.Arch != qemu.HostArch() {
 		s.Accel = qemu.TCG
+	}
+	if r.Hardware.Seed != "" {
+		s.Seed = g.file(seedFile)
+		if err := seed.Write(s.Seed, r.Instance, g.log); err != nil {
+			return s, fmt.Errorf("seed disk: %w", err)
+		}
 	}
 	if strings.HasPrefix(r.BootMode, "uefi") || r.Arch == qemu.ARM {
 		s.Firmware, err = g.firmware(r)

@@ -33,6 +33,9 @@ type arrival struct {
 
 // arrive starts a QEMU that waits for a guest of another node.
 func (g *guest) arrive(ctx context.Context, o offer) (answer arrivalAnswer, err error) {
+	if g.a.isHalting() {
+		return answer, errEnding
+	}
 	select {
 	case <-g.a.probed:
 	case <-ctx.Done():
@@ -153,7 +156,7 @@ func (g *guest) prepare(ctx context.Context, r record, o offer, spec qemu.Spec) 
 	if version != o.Version && o.Accel == qemu.TCG {
 		return immovable("this node has QEMU %s, whose emulated CPU differs from that of %s", version, o.Version)
 	}
-	return g.checkCPU(ctx, spec.CPU.Properties)
+	return g.checkCPU(ctx, spec.CPU)
 }
 
 // reachVolume serves a volume of a guest that still runs on another node.
@@ -277,7 +280,7 @@ func (g *guest) expected(ctx context.Context, r record) (bool, error) {
 		return false, nil
 	}
 	if g.arrival.coming {
-		if status, err := g.status(ctx); err == nil && status == "inmigrate" {
+		if status, err := g.status(ctx); err == nil && status == incoming {
 			g.arrival.until = g.a.cfg.Clock().Add(offerTime)
 		}
 	}
@@ -309,7 +312,7 @@ func (g *guest) arriving(ctx context.Context, r record) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	if status == "inmigrate" {
+	if status == incoming {
 		if g.arrival == nil { // this daemon cannot tell how long it has been so
 			g.arrival = &arrival{}
 		}

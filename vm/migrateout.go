@@ -15,13 +15,6 @@ import (
 	"hive/vm/qemu"
 )
 
-// QEMU's states of a guest that stands still because it moves, or was to move.
-const (
-	leaving = "finish-migrate" // QEMU has stopped it for the last part, or is calling the move off
-	paused  = "paused"         // the agent has stopped it
-	stayed  = "postmigrate"    // the copying has ended, and QEMU waits for a command to resume it
-)
-
 const (
 	migrationLook = 500 * time.Millisecond // between two looks at the progress
 	callOffLook   = 10 * time.Millisecond  // between two looks at whether QEMU has called off a migration
@@ -114,6 +107,11 @@ func (g *guest) describe(ctx context.Context, r record) (offer, error) {
 	if why := g.unsettled(r); why != "" {
 		return o, immovable("%s", why)
 	}
+	if status, err := g.status(ctx); err != nil {
+		return o, err
+	} else if status != executing {
+		return o, immovable("QEMU has stopped the guest (%s); reboot or stop the instance", status)
+	}
 	has, err := g.devices(ctx)
 	if err != nil {
 		return o, err
@@ -153,11 +151,8 @@ func (g *guest) describe(ctx context.Context, r record) (offer, error) {
 		at.Queues = qemu.QueuesOf(vectors)
 		o.Interfaces[id] = at
 	}
-	o.Model = &qemu.CPU{Baseline: g.st.Baseline}
-	if r.Arch == qemu.X86 {
-		if o.Model.Properties, err = g.cpuProperties(ctx); err != nil {
-			return o, err
-		}
+	if o.Model, err = g.runningCPU(ctx, r.Arch); err != nil {
+		return o, err
 	}
 	if err := g.property(ctx, "/machine", "type", &o.Machine); err != nil {
 		return o, err

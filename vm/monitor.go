@@ -68,33 +68,6 @@ func (g *guest) execute(ctx context.Context, command string, args, result any) e
 	return mon.Execute(ctx, command, args, result)
 }
 
-// status returns QEMU's state of the guest, such as "running".
-func (g *guest) status(ctx context.Context) (string, error) {
-	var status struct {
-		Status string `json:"status"`
-	}
-	err := g.execute(ctx, "query-status", nil, &status)
-	return status.Status, err
-}
-
-// poweredOff tells whether the guest has shut itself down and QEMU is paused. It saves the answer in the local state.
-func (g *guest) poweredOff(ctx context.Context) (bool, error) {
-	status, err := g.status(ctx)
-	if err != nil {
-		return false, err
-	}
-	return g.noteOff(status)
-}
-
-func (g *guest) noteOff(status string) (bool, error) {
-	off := status == "shutdown" || status == "prelaunch" // the latter if a daemon ended between reset and cont
-	if off == g.st.Off {
-		return off, nil
-	}
-	g.st.Off = off
-	return off, g.save()
-}
-
 // heard records the events of QEMU that matter to the owner. Any other event only causes a check of the guest.
 func (g *guest) heard(ctx context.Context, e qmp.Event) {
 	var data struct {

@@ -106,6 +106,9 @@ func (g *guest) confine(spec qemu.Spec) ([]string, error) {
 	if spec.Firmware.Code != "" {
 		own, paths = append(own, spec.Firmware.Vars), append(paths, spec.Firmware.Code)
 	}
+	if spec.Seed != "" {
+		own = append(own, spec.Seed)
+	}
 	for _, file := range own {
 		if err := os.Chown(file, user, user); err != nil {
 			return nil, err

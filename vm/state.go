@@ -36,11 +36,16 @@ type state struct {
 	End       *fsm.ObserveInstance `json:"end,omitempty"`      // how the guest ended, to be recorded when everything is closed
 	// Integrated is whether the guest started with guest integration.
 	Integrated bool `json:"integrated,omitempty"`
+	// Pressed says that the agent has pressed the power button, so a power-off is not the guest's own decision.
+	Pressed bool `json:"pressed,omitempty"`
+	// CPU is the processor that the guest started with, without Properties. Up to 0.3.0, there is only Baseline.
+	CPU qemu.CPU `json:"cpu,omitzero"`
 }
 
 const (
 	stateFile   = "state.json"
 	varsFile    = "vars.fd"
+	seedFile    = "seed.iso"
 	pidFile     = "pid"
 	logFile     = "qemu.log"
 	consoleFile = "console"
@@ -99,7 +104,7 @@ func replaceFile(name string, content []byte) error {
 
 // drop removes the state. Only the console, the firmware's variables and the TPM's state stay on the node.
 func (g *guest) drop() error {
-	for _, file := range []string{g.socket(), g.agentSocket(), g.file(pidFile), g.file(stateFile)} {
+	for _, file := range []string{g.socket(), g.agentSocket(), g.file(pidFile), g.file(seedFile), g.file(stateFile)} {
 		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -16,7 +16,7 @@ const (
 
 // statusCheck is what the agent knows of a guest's health. A boot or a reset starts a new one.
 type statusCheck struct {
-	status string     // QEMU's
+	status runState   // QEMU's
 	probed time.Time  // when the last probe began
 	result chan probe // nil: no probe is under way
 	sent   *uint64    // the packets on the tap before this boot; nil: not known yet
@@ -45,8 +45,8 @@ func (c *statusCheck) note(p probe) {
 // failure returns why the guest fails its status check, or "".
 func (c *statusCheck) failure() string {
 	switch {
-	case c.status == "internal-error" || c.status == "io-error":
-		return "QEMU has stopped the guest: " + c.status
+	case c.status.stalled():
+		return "QEMU has stopped the guest: " + string(c.status)
 	case c.misses >= missesBooting || c.online && c.misses >= missesOnline:
 		return "the guest does not respond to ARP requests"
 	}

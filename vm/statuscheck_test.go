@@ -26,3 +26,16 @@ func TestTheStatusCheckTellsAHaltFromABoot(t *testing.T) {
 		t.Error("internal-error passes")
 	}
 }
+
+func TestEveryUnexpectedRunStateImpairsAGuest(t *testing.T) {
+	for impaired, states := range map[bool]string{
+		false: "running shutdown prelaunch inmigrate finish-migrate paused postmigrate",
+		true:  "internal-error io-error guest-panicked watchdog suspended debug save-vm restore-vm colo a-new-one",
+	} {
+		for _, state := range strings.Fields(states) {
+			if why := (&statusCheck{status: runState(state)}).failure(); (why != "") != impaired {
+				t.Errorf("%s: %q", state, why)
+			}
+		}
+	}
+}

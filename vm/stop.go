@@ -25,19 +25,21 @@ func (g *guest) stop(ctx context.Context, r record) (time.Duration, error) {
 	if r.State == fsm.InstanceShuttingDown {
 		limit = g.a.cfg.TerminateTimeout
 	}
+	return g.stopWithin(ctx, r, limit)
+}
+
+func (g *guest) stopWithin(ctx context.Context, r record, limit time.Duration) (time.Duration, error) {
 	if r.Force || !g.ending.quit.IsZero() {
 		return g.pull(ctx)
 	}
-	if err := g.connect(ctx); err != nil {
+	status, err := g.observe(ctx)
+	switch {
+	case ctx.Err() != nil: // the daemon is stopping, which says nothing about QEMU
+		return 0, context.Cause(ctx)
+	case err != nil:
 		g.log.Warn("QEMU is not responding; forcing power-off", "err", err)
 		return g.pull(ctx)
-	}
-	off, err := g.poweredOff(ctx)
-	if err != nil {
-		g.log.Warn("QEMU is not responding; forcing power-off", "err", err)
-		return g.pull(ctx)
-	}
-	if off {
+	case status == off || status == wasReset || status.stalled():
 		return g.pull(ctx)
 	}
 	if !g.ending.button.IsZero() && g.since(g.ending.button) >= limit {
@@ -68,6 +70,12 @@ func (g *guest) pressButton(ctx context.Context) error {
 	now := g.a.cfg.Clock()
 	if !g.ending.press.IsZero() && now.Sub(g.ending.press) < pressAgain {
 		return nil
+	}
+	if !g.st.Pressed {
+		g.st.Pressed = true
+		if err := g.save(); err != nil {
+			g.complain(err) // a full disk must not keep guests from shutting down
+		}
 	}
 	if err := g.execute(ctx, "system_powerdown", nil, nil); err != nil {
 		return err
@@ -103,9 +111,9 @@ func (g *guest) pull(ctx context.Context) (time.Duration, error) {
 
 // reboot lets the guest shut down and resets it in the same process. A guest that does not shut down in time is reset
 // anyway.
-func (g *guest) reboot(ctx context.Context, r record, off bool) (time.Duration, error) {
+func (g *guest) reboot(ctx context.Context, r record, status runState) (time.Duration, error) {
 	late := !g.ending.button.IsZero() && g.since(g.ending.button) >= g.a.cfg.StopTimeout
-	if !off && !late {
+	if status == executing && !late {
 		g.set("is rebooting: the guest has until " + g.deadline(g.a.cfg.StopTimeout).Format(time.TimeOnly) + " to shut down")
 		if err := g.pressButton(ctx); err != nil {
 			return 0, err
@@ -118,13 +126,11 @@ func (g *guest) reboot(ctx context.Context, r record, off bool) (time.Duration, 
 	if err := g.execute(ctx, "system_reset", nil, nil); err != nil {
 		return 0, err
 	}
-	if off {
-		if err := g.execute(ctx, "cont", nil, nil); err != nil {
-			return 0, err
-		}
+	if err := g.execute(ctx, "cont", nil, nil); err != nil { // a reset resumes no guest that stands still
+		return 0, err
 	}
-	g.log.Info("instance rebooted", "gracefully", off)
-	g.st.Reboots, g.st.Off, g.ending = r.Reboots, false, ending{}
+	g.log.Info("instance rebooted", "gracefully", status == off)
+	g.st.Reboots, g.st.Off, g.st.Pressed, g.ending = r.Reboots, false, false, ending{}
 	g.set("")
 	return soon, g.save()
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -19,11 +20,25 @@ const (
 
 var baselines = map[string]string{"x86-64-v2": level2, "x86-64-v3": level3, "x86-64-v4": level4}
 
-// CPU selects the processor of an x86_64 guest. The zero value has every feature that the accelerator offers.
+// hyperV are the enlightenments for Windows that depend on no feature of the host's CPU, and so allow migration.
+const hyperV = ",hv-relaxed=on,hv-vapic=on,hv-spinlocks=0x1fff,hv-time=on,hv-reset=on,hv-vpindex=on,hv-runtime=on," +
+	"hv-synic=on,hv-stimer=on,hv-ipi=on"
+
+// DefaultAddressBits is the physical address width of QEMU's named and emulated x86_64 processors.
+const DefaultAddressBits = 40
+
+// CPU selects the processor of a guest. The zero value has every feature that the accelerator offers.
 type CPU struct {
 	Baseline string `json:"baseline,omitempty"` // a microarchitecture level, such as x86-64-v3
 	// Properties override the model's. An incoming guest gets those that it had on the source.
 	Properties map[string]string `json:"properties,omitempty"`
+	Flags      []string          `json:"flags,omitempty"`      // features in addition to the model's
+	NoNesting  bool              `json:"no_nesting,omitempty"` // hides the virtualization extensions
+	HyperV     bool              `json:"hyperv,omitempty"`     // needs KVM
+	Threads    int               `json:"threads,omitempty"`    // per core; 0: one
+	// AddressBits is the physical address width. Under KVM, a host with fewer bits gives the guest only those.
+	AddressBits int    `json:"address_bits,omitempty"`
+	GIC         string `json:"gic,omitempty"` // version of arm64's interrupt controller; "": the host's newest
 }
 
 // cpu returns the value of -cpu.
@@ -42,9 +57,33 @@ func (s Spec) cpu() string {
 	default:
 		model = armCPU
 	}
-	properties := maps.Clone(s.CPU.Properties)
+	if s.CPU.HyperV {
+		model += hyperV
+	}
+	properties := map[string]string{}
+	for _, flag := range s.CPU.Flags {
+		properties[flag] = "on"
+	}
+	if s.CPU.NoNesting {
+		properties["svm"], properties["vmx"] = "off", "off"
+	}
+	if width := s.CPU.AddressBits; width > 0 && s.Accel == KVM {
+		properties["host-phys-bits"], properties["host-phys-bits-limit"] = "on", strconv.Itoa(width)
+	} else if width > 0 {
+		properties["phys-bits"] = strconv.Itoa(width)
+	}
+	maps.Copy(properties, s.CPU.Properties)
 	delete(properties, "vendor") // overriding it would hide a difference that guests do not survive
 	return model + options(properties)
+}
+
+// topology returns the value of -smp.
+func (s Spec) topology() string {
+	threads := s.CPU.Threads
+	if threads == 0 || s.VCPUs%threads != 0 {
+		threads = 1
+	}
+	return fmt.Sprintf("%d,sockets=1,cores=%d,threads=%d", s.VCPUs, s.VCPUs/threads, threads)
 }
 
 // options formats properties as the continuation of an option list.

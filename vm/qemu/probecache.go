@@ -107,3 +107,11 @@ func lock(ctx context.Context, path string) (*os.File, error) {
 		}
 	}
 }
+
+// ForgetProbe makes the next Probe start a guest.
+func ForgetProbe() error {
+	if err := os.Truncate(answerFile, 0); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil
+}

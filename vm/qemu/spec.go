@@ -70,6 +70,7 @@ type Spec struct {
 	NICs     []NIC    // at most MaxNICs, in the order of Command.Taps
 	TPM      bool     // a TPM 2.0, which Command.TPM leads to
 	GPUs     []vfio.Device
+	Seed     string // file of a read-only disk after all others
 	PIDFile  string
 	Sandbox  bool
 	Machine  string // QEMU's name of the machine type; empty: the newest
@@ -119,6 +120,9 @@ func (s Spec) Args() ([]string, error) {
 	}
 	if s.GuestAgent {
 		s.guestAgent(&a)
+	}
+	if s.Seed != "" {
+		s.addSeed(&a)
 	}
 	s.addGPUs(&a)
 	if s.TPM {
@@ -173,6 +177,19 @@ func (s Spec) addDisks(a *args) {
 	if s.CDROM {
 		s.addCDROMs(a)
 	}
+}
+
+// addSeed adds the seed disk in the last slot, so that the volumes keep their names in the guest.
+func (s Spec) addSeed(a *args) {
+	a.add("-blockdev", fileNode("seed", s.Seed, true))
+	if s.SATA {
+		a.add("-device", fmt.Sprintf("ide-cd,drive=seed,bus=ide.%d", cdromDrives))
+		return
+	}
+	const slot = MaxDisks + nicPorts + maxGPUs
+	a.add("-device", fmt.Sprintf("pcie-root-port,id=seedport,chassis=%d,port=%d,bus=pcie.0,addr=0x1e,io-reserve=0",
+		slot+1, slot))
+	a.add("-device", "virtio-blk-pci,drive=seed,serial=cidata,bus=seedport,num-queues=1,disable-legacy=on")
 }
 
 // AgentChannel is the id of the guest agent's character device.
@@ -240,11 +257,11 @@ func (s Spec) machine(a *args) {
 	}
 	machine := cmp.Or(s.Machine, "q35") + ",smm=" + smm + ",graphics=off,dump-guest-core=off"
 	if s.Arch == ARM {
-		machine = cmp.Or(s.Machine, "virt") + ",gic-version=max,dump-guest-core=off"
+		machine = cmp.Or(s.Machine, "virt") + ",gic-version=" + comma(cmp.Or(s.CPU.GIC, "max")) + ",dump-guest-core=off"
 	}
 	if s.Firmware.Code != "" {
-		a.add("-blockdev", firmwareNode("firmware", s.Firmware.Code, true))
-		a.add("-blockdev", firmwareNode("variables", s.Firmware.Vars, false))
+		a.add("-blockdev", fileNode("firmware", s.Firmware.Code, true))
+		a.add("-blockdev", fileNode("variables", s.Firmware.Vars, false))
 		machine += ",pflash0=firmware,pflash1=variables"
 	}
 	a.add("-machine", machine)
@@ -255,7 +272,7 @@ func (s Spec) machine(a *args) {
 		a.add("-accel", "tcg,thread=multi,tb-size=256")
 	}
 	a.add("-cpu", s.cpu())
-	a.add("-smp", fmt.Sprintf("%d,sockets=1,cores=%d,threads=1", s.VCPUs, s.VCPUs))
+	a.add("-smp", s.topology())
 	a.add("-m", "size="+strconv.FormatInt(s.Memory, 10)+"M")
 	if s.Arch == X86 {
 		a.add("-rtc", "base=utc,driftfix=slew")
@@ -275,7 +292,7 @@ func (s Spec) machine(a *args) {
 // sandbox names the groups of system calls that QEMU may not make.
 const sandbox = "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny"
 
-func firmwareNode(name, file string, readOnly bool) string {
+func fileNode(name, file string, readOnly bool) string {
 	return object(map[string]any{
 		"node-name": name, "driver": "raw", "read-only": readOnly,
 		"file": map[string]any{"driver": "file", "filename": file},
