@@ -193,7 +193,8 @@ func (s *Service) copiedImage(d *fsm.Draft, c *principal.Caller, in *sdk.CopyIma
 
 // copiedTags returns the tags of an image's copy. Those that select its devices are copied even without all.
 func copiedTags(v *fsm.View, image fsm.Image, tags []fsm.Tag, all bool) ([]fsm.Tag, error) {
-	source, err := hardwareOf(image.Arch, fsm.TagsOf(v, string(image.CopyOf)))
+	original, _ := fsm.Images.Get(v, image.CopyOf)
+	source, err := imageHardware(v, original)
 	if err != nil {
 		return nil, err
 	}

@@ -67,13 +67,48 @@ func (l *launch) checkCPU() (err error) {
 	if l.processors, err = l.typ.cpuOptions(fsm.CPUOptions{}, l.cpu.CoreCount, l.cpu.ThreadsPerCore); err != nil {
 		return err
 	}
-	return constants.Supports(l.cpu, "CoreCount", "ThreadsPerCore")
+	if l.nested, err = l.typ.nesting(nil, l.cpu.NestedVirtualization); err != nil {
+		return err
+	}
+	return constants.Supports(l.cpu, "CoreCount", "ThreadsPerCore", "NestedVirtualization")
+}
+
+// nesting returns fsm.Instance.Nested after a request.
+func (t instanceType) nesting(had *bool, asked types.NestedVirtualizationSpecification) (*bool, error) {
+	switch asked {
+	case "":
+		return had, nil
+	case types.NestedVirtualizationSpecificationDisabled:
+		return new(false), nil
+	case types.NestedVirtualizationSpecificationEnabled:
+		if t.Arch != base.ArchX86 {
+			return nil, base.Bad(base.CodeCombination,
+				"The instance type %s does not support nested virtualization. Use an x86_64 type.", t.Name)
+		}
+		return new(true), nil
+	}
+	return nil, base.Invalid("Value (%s) for parameter NestedVirtualization is invalid. Specify enabled or disabled.",
+		asked)
+}
+
+// nestingAt returns fsm.Instance.Nested for a launch. During an upgrade, only a request to enable it is refused.
+func (l *launch) nestingAt(v *fsm.View) *bool {
+	if enabled := aws.ToBool(l.nested); enabled || fsm.LevelReached(v, 4) {
+		return &enabled
+	}
+	return nil
 }
 
 func cpuOut(i fsm.Instance, t instanceType) *types.CpuOptions {
 	threads := max(t.Threads, 1)
 	has := cmp.Or(i.CPU, fsm.CPUOptions{Cores: i.VCPUs / threads, Threads: threads})
-	return &types.CpuOptions{CoreCount: aws.Int32(int32(has.Cores)), ThreadsPerCore: aws.Int32(int32(has.Threads))}
+	out := &types.CpuOptions{CoreCount: aws.Int32(int32(has.Cores)), ThreadsPerCore: aws.Int32(int32(has.Threads))}
+	if i.Nests() {
+		out.NestedVirtualization = types.NestedVirtualizationSpecificationEnabled
+	} else if i.Nested != nil {
+		out.NestedVirtualization = types.NestedVirtualizationSpecificationDisabled
+	}
+	return out
 }
 
 // ModifyInstanceCpuOptions changes the processors of a stopped instance.
@@ -82,7 +117,7 @@ func (s *Service) ModifyInstanceCpuOptions(ctx context.Context, c *principal.Cal
 	if err != nil {
 		return nil, err
 	}
-	if err := constants.Supports(in, "InstanceId", "CoreCount", "ThreadsPerCore"); err != nil {
+	if err := constants.Supports(in, "InstanceId", "CoreCount", "ThreadsPerCore", "NestedVirtualization"); err != nil {
 		return nil, err
 	}
 	var now *types.CpuOptions
@@ -100,6 +135,9 @@ func (s *Service) ModifyInstanceCpuOptions(ctx context.Context, c *principal.Cal
 		if i.CPU, err = t.cpuOptions(i.CPU, in.CoreCount, in.ThreadsPerCore); err != nil {
 			return nil, err
 		}
+		if i.Nested, err = t.nesting(i.Nested, in.NestedVirtualization); err != nil {
+			return nil, err
+		}
 		now = cpuOut(i, t)
 		fsm.Instances.Save(d, i.ID, i)
 		return d.Command(), operation.DryRun(in.DryRun)
@@ -107,5 +145,8 @@ func (s *Service) ModifyInstanceCpuOptions(ctx context.Context, c *principal.Cal
 	if err != nil {
 		return nil, err
 	}
-	return &sdk.ModifyInstanceCpuOptionsOutput{InstanceId: &id, CoreCount: now.CoreCount, ThreadsPerCore: now.ThreadsPerCore}, nil
+	return &sdk.ModifyInstanceCpuOptionsOutput{
+		InstanceId: &id, CoreCount: now.CoreCount, ThreadsPerCore: now.ThreadsPerCore,
+		NestedVirtualization: now.NestedVirtualization,
+	}, nil
 }

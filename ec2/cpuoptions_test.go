@@ -46,3 +46,37 @@ func TestAnInstanceHasFewerProcessorsThanItsType(t *testing.T) {
 	r.ok(err)
 	has(1, 2, 2)
 }
+
+func TestNestedVirtualizationIsOptIn(t *testing.T) {
+	r := newStorageRig(t)
+	r.Must(&fsm.RaiseLevel{Level: 4})
+	image := r.Image()
+	run := func(size types.InstanceType, nested types.NestedVirtualizationSpecification) (*sdk.RunInstancesOutput, error) {
+		return r.Client.RunInstances(r.ctx, &sdk.RunInstancesInput{
+			ImageId: &image, InstanceType: size, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
+			CpuOptions: &types.CpuOptionsRequest{NestedVirtualization: nested},
+		})
+	}
+	_, err := run("t3.nano", "yes")
+	ec2test.WantCode(t, err, "InvalidParameterValue")
+	_, err = run("t4g.nano", "enabled")
+	ec2test.WantCode(t, err, "InvalidParameterCombination")
+	for _, c := range []struct {
+		asked, first, then types.NestedVirtualizationSpecification
+	}{
+		{"", "disabled", "enabled"}, {"enabled", "enabled", "disabled"},
+	} {
+		out, err := run("t3.nano", c.asked)
+		r.ok(err)
+		id := *out.Instances[0].InstanceId
+		first := r.rig.instance(id).CpuOptions.NestedVirtualization
+		r.Observe(id, fsm.InstanceRunning)
+		r.stop(id)
+		_, err = r.Client.ModifyInstanceCpuOptions(r.ctx,
+			&sdk.ModifyInstanceCpuOptionsInput{InstanceId: &id, NestedVirtualization: c.then})
+		r.ok(err)
+		if then := r.rig.instance(id).CpuOptions.NestedVirtualization; first != c.first || then != c.then {
+			t.Errorf("got %s and %s, want %+v", first, then, c)
+		}
+	}
+}

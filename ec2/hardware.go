@@ -2,6 +2,7 @@ package ec2
 
 import (
 	"slices"
+	"strings"
 
 	"hive/ec2/base"
 	"hive/ec2/blockdevice"
@@ -12,30 +13,47 @@ import (
 const (
 	tagDiskBus  = "hive:disk-bus"
 	tagNICModel = "hive:nic-model"
+	tagPlatform = "hive:platform"
+	tagSeed     = "hive:seed"
 )
 
+// hardwareValues has the values of each tag, the default first.
+var hardwareValues = map[string][]string{
+	tagDiskBus:  {"virtio", "sata"},
+	tagNICModel: {"virtio", "e1000"},
+	tagPlatform: {"linux", "windows"},
+	tagSeed:     {"none", fsm.SeedCloudInit, fsm.SeedNuageinit},
+}
+
 // hardwareOf returns the devices that an image's tags select.
-func hardwareOf(arch string, tags []fsm.Tag) (h fsm.Hardware, err error) {
+func hardwareOf(arch string, tags []fsm.Tag) (fsm.Hardware, error) {
+	chosen := map[string]string{}
 	for _, t := range tags {
-		var emulated string
-		switch t.Key {
-		case tagDiskBus:
-			emulated, h.SATA = "sata", t.Value == "sata"
-		case tagNICModel:
-			emulated, h.E1000 = "e1000", t.Value == "e1000"
+		switch values := hardwareValues[t.Key]; {
+		case values == nil || t.Value == values[0]:
+		case !slices.Contains(values, t.Value):
+			return fsm.Hardware{}, base.Invalid("Invalid value '%s' for the image tag %s. It must be %s or %s.",
+				t.Value, t.Key, strings.Join(values[:len(values)-1], ", "), values[len(values)-1])
+		case arch != base.ArchX86 && t.Key != tagSeed:
+			return fsm.Hardware{}, base.Bad(base.CodeCombination,
+				"The image tag %s=%s requires the architecture x86_64. Use %s for %s.", t.Key, t.Value, values[0], arch)
 		default:
-			continue
-		}
-		if t.Value != emulated && t.Value != "virtio" {
-			return h, base.Invalid("Invalid value '%s' for the image tag %s. It must be virtio or %s.",
-				t.Value, t.Key, emulated)
-		}
-		if t.Value == emulated && arch != base.ArchX86 {
-			return h, base.Bad(base.CodeCombination,
-				"The image tag %s=%s requires the architecture x86_64. Use virtio for %s.", t.Key, t.Value, arch)
+			chosen[t.Key] = t.Value
 		}
 	}
-	return h, nil
+	return fsm.Hardware{
+		SATA: chosen[tagDiskBus] != "", E1000: chosen[tagNICModel] != "", HyperV: chosen[tagPlatform] != "",
+		Seed: chosen[tagSeed],
+	}, nil
+}
+
+// imageHardware returns the devices of an image's instances. Its tags override the catalog.
+func imageHardware(v *fsm.View, image fsm.Image) (fsm.Hardware, error) {
+	tags := slices.Clone(fsm.TagsOf(v, string(image.ID)))
+	if p := image.Publisher; p != nil && p.Seed != "" {
+		tags = joinTags(tags, []fsm.Tag{{Key: tagSeed, Value: p.Seed}})
+	}
+	return hardwareOf(image.Arch, tags)
 }
 
 // inheritHardware returns the tags of a new image: the requested ones, and those for its source's devices that the
@@ -46,6 +64,12 @@ func inheritHardware(arch string, tags []fsm.Tag, source fsm.Hardware) ([]fsm.Ta
 	}
 	if source.E1000 {
 		tags = joinTags(tags, []fsm.Tag{{Key: tagNICModel, Value: "e1000"}})
+	}
+	if source.HyperV {
+		tags = joinTags(tags, []fsm.Tag{{Key: tagPlatform, Value: "windows"}})
+	}
+	if source.Seed != "" {
+		tags = joinTags(tags, []fsm.Tag{{Key: tagSeed, Value: source.Seed}})
 	}
 	if len(tags) > fsm.MaxResourceTags {
 		return nil, base.TagLimit()
@@ -68,7 +92,7 @@ func checkHardwareTags(v *fsm.View, add *fsm.AddTags) error {
 
 // launchHardware returns the devices of the instances of a launch.
 func launchHardware(v *fsm.View, image fsm.Image, volumes []blockdevice.Volume) (fsm.Hardware, error) {
-	h, err := hardwareOf(image.Arch, fsm.TagsOf(v, string(image.ID)))
+	h, err := imageHardware(v, image)
 	h.CDROM = slices.ContainsFunc(volumes, func(x blockdevice.Volume) bool { return fsm.IsCDROM(x.Device) })
 	if err == nil && h.CDROM {
 		err = checkCDROM(v, image.Arch)

@@ -78,7 +78,10 @@ func (s *Service) templateOf(r instanceRow) *types.ResponseLaunchTemplateData {
 			CapacityReservationPreference: i.CapacityReservationSpecification.CapacityReservationPreference,
 			CapacityReservationTarget:     i.CapacityReservationSpecification.CapacityReservationTarget,
 		},
-		CpuOptions:            &types.LaunchTemplateCpuOptions{CoreCount: i.CpuOptions.CoreCount, ThreadsPerCore: i.CpuOptions.ThreadsPerCore},
+		CpuOptions: &types.LaunchTemplateCpuOptions{
+			CoreCount: i.CpuOptions.CoreCount, ThreadsPerCore: i.CpuOptions.ThreadsPerCore,
+			NestedVirtualization: i.CpuOptions.NestedVirtualization,
+		},
 		DisableApiTermination: aws.Bool(r.Protected), EbsOptimized: i.EbsOptimized, EnclaveOptions: &types.LaunchTemplateEnclaveOptions{Enabled: aws.Bool(false)},
 		HibernationOptions: &types.LaunchTemplateHibernationOptions{Configured: &r.Hibernation}, ImageId: i.ImageId,
 		InstanceInitiatedShutdownBehavior: types.ShutdownBehavior(r.OnShutdown), InstanceType: i.InstanceType, KeyName: i.KeyName,

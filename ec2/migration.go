@@ -24,7 +24,7 @@ func (s *Service) MoveTarget(ctx context.Context, id fsm.InstanceID, want fsm.No
 		if i.State != fsm.InstanceRunning {
 			return fmt.Errorf("%w: it is %s", ErrNoTarget, i.State)
 		}
-		chosen := s.cluster().Reschedule(v, i, i.Node)
+		chosen := s.cluster().MigrationTarget(v, i)
 		if want != "" {
 			if chosen, err = s.pinnedTarget(v, i, want); err != nil {
 				return err

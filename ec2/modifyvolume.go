@@ -38,7 +38,7 @@ var modificationFilters = operation.Filters[modificationRow]{Names: map[string]f
 	"originalMultiAttachEnabled": func(r modificationRow) []string { return base.YesNo(r.Modification.Multi) },
 	"start-time":                 func(r modificationRow) []string { return base.Moment(r.Modification.Started) },
 	"target-iops":                func(r modificationRow) []string { return base.Number(r.IOPS) },
-	"target-size":                func(r modificationRow) []string { return base.Number(r.Size) },
+	"target-size":                func(r modificationRow) []string { return base.Number(r.ReportedSize()) },
 	"target-volume-type":         func(r modificationRow) []string { return base.One(r.Type) },
 	"targetMultiAttachEnabled":   func(r modificationRow) []string { return base.YesNo(r.Multi) },
 	"volume-id":                  func(r modificationRow) []string { return base.One(r.ID) },
@@ -50,7 +50,7 @@ func modificationOut(r modificationRow) types.VolumeModification {
 		VolumeId: aws.String(string(r.ID)), ModificationState: r.state(), Progress: aws.Int64(0), StartTime: base.Time(m.Started),
 		OriginalSize: aws.Int32(int32(m.Size)), OriginalVolumeType: types.VolumeType(m.Type), OriginalIops: ptr32(m.IOPS), OriginalThroughput: ptr32(m.Throughput),
 		OriginalMultiAttachEnabled: aws.Bool(m.Multi),
-		TargetSize:                 aws.Int32(int32(r.Size)), TargetVolumeType: types.VolumeType(r.Type), TargetIops: ptr32(r.IOPS), TargetThroughput: ptr32(r.Throughput),
+		TargetSize:                 aws.Int32(int32(r.ReportedSize())), TargetVolumeType: types.VolumeType(r.Type), TargetIops: ptr32(r.IOPS), TargetThroughput: ptr32(r.Throughput),
 		TargetMultiAttachEnabled: aws.Bool(r.Multi),
 	}
 	if !r.modifying {
@@ -89,11 +89,14 @@ func (s *Service) ModifyVolume(ctx context.Context, c *principal.Caller, in *ec2
 		}
 		cmd := &fsm.ModifyVolume{
 			ID: x.ID, Account: x.Account, Size: target.Size, Type: target.Type, IOPS: target.IOPS, Throughput: target.Throughput, Now: s.Now(),
+			Requested: target.Requested,
 		}
 		if target.Multi != x.Multi {
 			cmd.Multi = aws.Bool(target.Multi)
 		}
-		target.Modification = &fsm.VolumeModification{Size: x.Size, Type: x.Type, IOPS: x.IOPS, Throughput: x.Throughput, Multi: x.Multi, Started: cmd.Now}
+		target.Modification = &fsm.VolumeModification{
+			Size: x.ReportedSize(), Type: x.Type, IOPS: x.IOPS, Throughput: x.Throughput, Multi: x.Multi, Started: cmd.Now,
+		}
 		row = modificationRow{target, true} // as in AWS, whatever the next description tells
 		return cmd, operation.DryRun(in.DryRun)
 	}, fsm.ErrInUse, fsm.ErrInvalid)
@@ -110,7 +113,7 @@ const iopsAfterChange = 3000
 
 // modifiedVolume returns a volume as a request changes it. What the request leaves out stays, except for the performance when the type changes.
 func modifiedVolume(x fsm.Volume, in *ec2.ModifyVolumeInput) (fsm.Volume, error) {
-	if in.Size != nil && int64(*in.Size) < x.Size {
+	if in.Size != nil && int64(*in.Size) < x.ReportedSize() {
 		return x, base.Invalid("New size cannot be smaller than existing size")
 	}
 	shape := blockdevice.Shape{Type: cmp.Or(string(in.VolumeType), x.Type), Size: in.Size, IOPS: in.Iops, Throughput: in.Throughput}
@@ -128,6 +131,12 @@ func modifiedVolume(x fsm.Volume, in *ec2.ModifyVolumeInput) (fsm.Volume, error)
 		shape.Throughput = &x.Throughput
 	}
 	target := x
+	if in.Size != nil {
+		target.Requested = 0
+		if size := int64(*in.Size); size < x.Size {
+			target.Requested, shape.Size = size, aws.Int32(int32(x.Size))
+		}
+	}
 	if in.MultiAttachEnabled != nil {
 		target.Multi = *in.MultiAttachEnabled
 	}

@@ -100,7 +100,10 @@ func (s *Service) plan(v *fsm.View, l *launch) (*fsm.LaunchInstances, error) {
 
 // machine returns as much of an instance of a launch as decides which nodes can run it.
 func (l *launch) machine(image fsm.Image) fsm.Instance {
-	return fsm.Instance{Type: l.typ.Name, VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: l.typ.Arch, GPUs: l.typ.GPUs, TPM: image.TPM, SecureBoot: image.Variables != nil}
+	return fsm.Instance{
+		Type: l.typ.Name, VCPUs: l.typ.VCPUs, Memory: l.typ.Memory, Arch: l.typ.Arch, GPUs: l.typ.GPUs,
+		TPM: image.TPM, SecureBoot: image.Variables != nil, Nested: l.nested,
+	}
 }
 
 // nodesFor chooses the nodes of a launch.
@@ -373,6 +376,7 @@ func (s *Service) assemble(v *fsm.View, l *launch, a assembly) (*fsm.LaunchInsta
 			return nil, err
 		}
 		cmd.Instances[n].Reservation, cmd.Instances[n].Hardware = a.reservation, hardware
+		cmd.Instances[n].Nested = l.nestingAt(v)
 	}
 	if err := s.addSpotRequests(cmd, l); err != nil {
 		return nil, err

@@ -70,6 +70,7 @@ type launch struct {
 	ebs        bool   // the flag EbsOptimized
 	cpu        *types.CpuOptionsRequest
 	processors fsm.CPUOptions // what cpu comes to
+	nested     *bool          // likewise
 	once       *fsm.ClientToken
 	keys       *keyUser
 	profile    *types.IamInstanceProfileSpecification

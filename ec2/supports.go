@@ -8,7 +8,6 @@ import (
 var constants = base.Constants{
 	"CreateCapacityReservationInput.Tenancy":                      "default",
 	"CpuOptionsRequest.AmdSevSnp":                                 "disabled",
-	"CpuOptionsRequest.NestedVirtualization":                      "disabled",
 	"InstanceNetworkInterfaceSpecification.InterfaceType":         "interface",
 	"InstanceNetworkPerformanceOptionsRequest.BandwidthWeighting": "default",
 	"ModifyInstancePlacementInput.Affinity":                       "default",

@@ -52,7 +52,7 @@ func (s *Service) volumeFilters() operation.Filters[volumeRow] {
 			"multi-attach-enabled":   func(r volumeRow) []string { return base.YesNo(r.Multi) },
 			"operator.managed":       func(volumeRow) []string { return base.YesNo(false) },
 			"operator.principal":     base.None[volumeRow],
-			"size":                   func(r volumeRow) []string { return base.Number(r.Size) },
+			"size":                   func(r volumeRow) []string { return base.Number(r.ReportedSize()) },
 			"snapshot-id":            func(r volumeRow) []string { return base.One(r.Snapshot) },
 			"status":                 func(r volumeRow) []string { return base.One(r.State()) },
 			"volume-id":              func(r volumeRow) []string { return base.One(r.ID) },
@@ -223,7 +223,7 @@ func (s *Service) volumeOut(r volumeRow) types.Volume {
 	out := types.Volume{
 		VolumeId: aws.String(string(r.ID)), AvailabilityZone: aws.String(r.Zone), CreateTime: base.Time(r.Created), Encrypted: aws.Bool(len(r.Key) > 0),
 		KmsKeyId: operation.Optional(r.KeyName),
-		Size:     aws.Int32(int32(r.Size)), SnapshotId: aws.String(string(r.Snapshot)), State: types.VolumeState(r.State()),
+		Size:     aws.Int32(int32(r.ReportedSize())), SnapshotId: aws.String(string(r.Snapshot)), State: types.VolumeState(r.State()),
 		VolumeType: types.VolumeType(r.Type), Iops: ptr32(r.IOPS), Throughput: ptr32(r.Throughput), MultiAttachEnabled: aws.Bool(r.Multi), FastRestored: fastRestored(r.Fast),
 		Tags: base.TagsHeld(r.tags), Attachments: []types.VolumeAttachment{},
 	}

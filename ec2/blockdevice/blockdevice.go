@@ -22,6 +22,7 @@ type Volume struct {
 	Encrypted           bool   // as the request, the account's settings or the snapshot say
 	Key                 string // of KMS, as the request names it
 	DeleteOnTermination bool
+	Requested           int64 // see fsm.Volume
 }
 
 // OfLaunch returns the volumes of a launch: those of the image, as the request changes them, and those that the request adds.
@@ -48,6 +49,9 @@ func OfLaunch(v *fsm.View, image fsm.Image, asked []types.BlockDeviceMapping, ac
 			x.change(v, m.Ebs, account)
 			out = append(out, x)
 		}
+	}
+	if image.Publisher != nil && fsm.LevelReached(v, 4) {
+		fitRoot(image, RootDevice(image, asked), out)
 	}
 	settings, _ := fsm.EBSSettingsOf.Get(v, account)
 	for i := range out {
@@ -101,4 +105,5 @@ func (x Volume) Fill(record *fsm.Volume) {
 		record.From(&x.Snapshot)
 	}
 	x.Shape.Fill(record, x.Snapshot.Size)
+	record.Requested = x.Requested
 }

@@ -30,3 +30,15 @@ func RootDevice(image fsm.Image, asked []types.BlockDeviceMapping) string {
 	}
 	return root
 }
+
+// fitRoot enlarges a root volume that is too small for a published image. Configurations choose the size for the
+// publisher's AMI, which can be smaller than the disk that the publisher offers for download.
+func fitRoot(image fsm.Image, root string, volumes []Volume) {
+	for i, x := range volumes {
+		size := int64(aws.ToInt32(x.Shape.Size))
+		own := slices.ContainsFunc(image.Mappings, func(m fsm.BlockMapping) bool { return m.Snapshot == x.Snapshot.ID })
+		if x.Device == root && own && size > 0 && size < x.Snapshot.Size {
+			volumes[i].Requested, volumes[i].Shape.Size = size, new(int32(x.Snapshot.Size))
+		}
+	}
+}

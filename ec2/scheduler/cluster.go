@@ -81,11 +81,21 @@ func (c Cluster) MembersFor(v *fsm.View, nics []fsm.InterfaceID) []Node {
 
 // Reschedule chooses a node for an existing instance, except those in without. The result is empty if none fits.
 func (c Cluster) Reschedule(v *fsm.View, i fsm.Instance, without ...fsm.NodeID) []Placement {
+	return c.reschedule(v, i, RequestFor(v, i), without...)
+}
+
+// MigrationTarget is Reschedule for a guest that keeps running.
+func (c Cluster) MigrationTarget(v *fsm.View, i fsm.Instance) []Placement {
+	want := RequestFor(v, i)
+	want.emulated = i.Accel == "tcg"
+	return c.reschedule(v, i, want, i.Node)
+}
+
+func (c Cluster) reschedule(v *fsm.View, i fsm.Instance, want Request, without ...fsm.NodeID) []Placement {
 	used := func(id fsm.NodeID) fsm.NodeUse { return fsm.UseOf(v, id) }
 	nodes := slices.DeleteFunc(c.MembersFor(v, InterfaceIDs(fsm.InterfacesOf(v, i.ID))), func(n Node) bool {
 		return slices.Contains(without, n.ID)
 	})
-	want := RequestFor(v, i)
 	want.Zones, want.Group = []string{i.Zone}, GroupOf(v, i.PlacementGroup, i.Partition, i.ID)
 	if !i.Runs() { // a running instance keeps its reservation
 		want.Reservations = ReservationsFor(v, i)

@@ -52,6 +52,8 @@ func (c Cluster) infeasible(v *fsm.View, i fsm.Instance, m fsm.Member, n Node, o
 		return "cannot run instances"
 	case n.NoGuests != "":
 		return "cannot run instances: " + n.NoGuests
+	case n.Unready != "":
+		return n.Unready
 	case !n.Supports(i.Arch):
 		return fmt.Sprintf("cannot run %s instances (hive config emulate=%s on that node enables slow emulation)",
 			i.Arch, i.Arch)

@@ -20,6 +20,9 @@ type Node struct {
 	Alive      bool
 	Unleased   bool           // it cannot renew its lease
 	NoGuests   string         // why it runs no instances in spite of its capabilities
+	Unready    string         // why it takes none for now, as a predicate
+	KVM        bool           // for the first of Archs
+	NoNesting  bool           // its guests cannot run hypervisors
 	VCPUs      int            // allocatable
 	MemoryMiB  int64          // allocatable
 	Archs      []string       // of instances; empty means x86_64 only
@@ -48,6 +51,11 @@ func (n Node) Supports(arch string) bool {
 	return slices.Contains(n.Archs, arch)
 }
 
+// accelerates reports whether the node runs instances of a supported architecture under KVM.
+func (n Node) accelerates(arch string) bool {
+	return n.KVM && (len(n.Archs) == 0 || n.Archs[0] == arch)
+}
+
 // Healthy reports whether the node is alive and holds its lease.
 func (n Node) Healthy(v *fsm.View) bool { return n.Alive && !n.Unleased && !fsm.IsAbsent(v, n.ID) }
 
@@ -58,6 +66,8 @@ func (n Node) Lacks(want Request) string {
 		return "has no swtpm for the instance's TPM (install it on that node and restart the daemon)"
 	case want.secure && !slices.Contains(n.SecureBoot, want.Arch):
 		return "has no Secure Boot firmware (run hive doctor on that node to find the package)"
+	case want.nested && n.NoNesting:
+		return "has no nested virtualization (load its KVM module with nested=1 and restart the daemon)"
 	case want.gpus.of(n) < want.gpus.count:
 		return want.gpus.missing(n)
 	}

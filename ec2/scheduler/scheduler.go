@@ -22,7 +22,10 @@ type Request struct {
 
 	tpm    bool
 	secure bool // firmware with Secure Boot
+	nested bool
 	gpus   gpuRequest
+	// emulated prefers nodes without KVM, because a running guest cannot change its accelerator.
+	emulated bool
 }
 
 // Placement is the node chosen for an instance, with its partition and capacity reservation, if any.
@@ -43,7 +46,8 @@ type candidate struct {
 }
 
 // Place chooses nodes for up to n identical instances, and returns fewer if no more fit. Each goes to the node with the
-// most free memory, unless a reservation or placement group decides otherwise. used returns a node's allocations.
+// most free memory, unless a reservation, KVM or a placement group decides otherwise. used returns a node's
+// allocations.
 func Place(nodes []Node, used func(fsm.NodeID) fsm.NodeUse, want Request, n int) []Placement {
 	return placeIn(feasible(nodes, used, want), want, n)
 }
@@ -87,7 +91,7 @@ func feasible(nodes []Node, used func(fsm.NodeID) fsm.NodeUse, want Request) []c
 		if _, ok := want.zoneOn(node); !ok && want.Reservations.on(node.ID) < 0 {
 			continue
 		}
-		if node.Schedulable() && node.Supports(want.Arch) && node.Lacks(want) == "" {
+		if node.Schedulable() && node.Unready == "" && node.Supports(want.Arch) && node.Lacks(want) == "" {
 			u := used(node.ID)
 			out = append(out, candidate{
 				Node: node, gpus: want.gpus.left(*node), vcpus: node.VCPUs - u.VCPUs, memory: node.MemoryMiB - u.Memory,
@@ -112,7 +116,10 @@ func (d *Request) zoneOn(n *Node) (string, bool) {
 
 // RequestFor returns what an instance needs of any node.
 func RequestFor(v *fsm.View, i fsm.Instance) Request {
-	return Request{VCPUs: i.VCPUs, Memory: i.Memory, Arch: i.Arch, tpm: i.TPM, secure: i.SecureBoot, gpus: gpusFor(v, i)}
+	return Request{
+		VCPUs: i.VCPUs, Memory: i.Memory, Arch: i.Arch,
+		tpm: i.TPM, secure: i.SecureBoot, nested: i.Nests(), gpus: gpusFor(v, i),
+	}
 }
 
 // bestCandidate returns the index of the node for one instance, or -1, and the instance's partition.
@@ -142,10 +149,13 @@ func (d *Request) fits(r *candidate) bool {
 	return serves && !d.Reservations.Only && r.vcpus >= d.VCPUs && r.memory >= d.Memory && r.gpus >= d.gpus.count
 }
 
-// better reports whether a ranks above b. Reserved capacity comes first.
+// better reports whether a ranks above b. Reserved capacity comes first, then the accelerator.
 func (d *Request) better(a, b *candidate) bool {
 	if kept := d.Reservations.on(a.ID) >= 0; kept != (d.Reservations.on(b.ID) >= 0) {
 		return kept
+	}
+	if kvm := a.accelerates(d.Arch); kvm != b.accelerates(d.Arch) {
+		return kvm != d.emulated
 	}
 	return d.Group.better(a, b, d)
 }

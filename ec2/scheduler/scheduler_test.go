@@ -121,3 +121,19 @@ func TestAPlacementGroupDecidesOnNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestPlacementPrefersKVM(t *testing.T) {
+	kvm, tcg, arm, waiting := host("kvm", "a", 1, 1), host("tcg", "a", 1, 3), host("arm", "a", 1, 2), host("waiting", "a", 9, 9)
+	kvm.KVM, kvm.NoNesting, waiting.Unready = true, true, "is waiting for KVM"
+	arm.KVM, arm.Archs = true, []string{"arm64", "x86_64"}
+	for order, want := range map[string]Request{"kvm tcg arm": {}, "tcg arm kvm": {emulated: true}, "tcg arm": {nested: true}} {
+		want.VCPUs, want.Memory, want.Arch, want.Zones = 1, 1, "x86_64", []string{"a"}
+		var got []string
+		for _, p := range Place([]Node{waiting, arm, tcg, kvm}, func(fsm.NodeID) fsm.NodeUse { return fsm.NodeUse{} }, want, 4) {
+			got = append(got, string(p.ID))
+		}
+		if strings.Join(got, " ") != order {
+			t.Errorf("got %v, want %s", got, order)
+		}
+	}
+}
