@@ -252,6 +252,7 @@ func TestMetadataThatIsTooLongIsRefused(t *testing.T) {
 	longest := Meta{
 		Addr: strings.Repeat("h", 253) + ":65535", Caps: []string{"api", "ec2", "s3", "ebs", "vpc", "nats"},
 		Version: "10.20.30-rc.40", Zone: "ap-southeast-2a", Kinds: 1000, CPUs: 512, Memory: 1 << 45, Disk: 1 << 50, Archs: []string{"x86_64", "arm64"},
+		Unready: "is waiting for KVM", KVM: true, NoNesting: true, CPUVendor: "AuthenticAMD", CPUFlags: 1 << 20, AddressBits: 52,
 	}
 	if _, err := longest.encode(); err != nil {
 		t.Error(err)

@@ -47,6 +47,14 @@ type Meta struct {
 	Reserve  int64 `cbor:"33,keyasint,omitempty"`
 	// OnLANs has the further addresses of its host in bridged subnets.
 	OnLANs []netip.Addr `cbor:"34,keyasint,omitempty"`
+	// Unready says in a few words why the node takes no instances for now.
+	Unready   string `cbor:"35,keyasint,omitempty"`
+	KVM       bool   `cbor:"36,keyasint,omitempty"`
+	NoNesting bool   `cbor:"37,keyasint,omitempty"` // its guests cannot run hypervisors
+	// CPUVendor, CPUFlags and AddressBits are those of qemu.Processor.
+	CPUVendor   string `cbor:"38,keyasint,omitempty"`
+	CPUFlags    uint64 `cbor:"39,keyasint,omitempty"`
+	AddressBits int    `cbor:"40,keyasint,omitempty"`
 }
 
 const metaVersion = 1

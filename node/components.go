@@ -19,6 +19,7 @@ import (
 	"hive/node/placement"
 	"hive/node/rotation"
 	"hive/node/settings"
+	"hive/node/shutdown"
 	"hive/node/support"
 	"hive/node/timesync"
 	"hive/node/upgrade"
@@ -86,6 +87,7 @@ func (d *daemon) newDataComponents() {
 		Tuning: d.tuning.Load, Announce: d.announce, Log: d.log,
 	})
 	d.drainer = drain.New(drain.Config{Node: self, Control: d.control, Log: d.log})
+	d.shutdown = shutdown.New(shutdown.Config{Peers: peers{d}, Guests: ownGuests{d}, Stop: d.stop, Log: d.log})
 	d.guests.signer = &certs.SSHSigner{Region: d.cfg.Region, Control: d.control, Sealer: d.box, Clock: d.clock, Log: d.log}
 }
 

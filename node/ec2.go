@@ -79,7 +79,8 @@ func (n *Node) hosts() []scheduler.Node {
 		out = append(out, scheduler.Node{
 			ID: m.Node, Zone: m.Meta.Zone, Caps: caps, Alive: n.alive(m.Node), VCPUs: m.Meta.VCPUs, MemoryMiB: m.Meta.Guests, Archs: m.Meta.Archs,
 			TPM: m.Meta.TPM, SecureBoot: m.Meta.SecureBoot, GPUs: m.Meta.GPUs,
-			Unleased: m.Meta.Unleased, NoGuests: m.Meta.NoGuests,
+			Unleased: m.Meta.Unleased, NoGuests: m.Meta.NoGuests, Unready: m.Meta.Unready,
+			KVM: m.Meta.KVM, NoNesting: m.Meta.NoNesting,
 		})
 	}
 	return out

@@ -79,6 +79,37 @@ func (n *Node) announce(change func(*gossip.Meta)) error {
 	return n.gossip.Update(self.Meta)
 }
 
+// announceAbilities tells the schedulers how this node runs guests, and whether it takes any.
+func (n *Node) announceAbilities() {
+	agent := n.guests.agent.Load()
+	if agent == nil {
+		return
+	}
+	err := n.announce(func(m *gossip.Meta) {
+		can := agent.Abilities()
+		m.KVM, m.NoNesting, m.Unready = can.KVM, !can.Processor.Nests, ""
+		m.CPUVendor, m.CPUFlags, m.AddressBits = can.Processor.Vendor, can.Processor.Optional, can.Processor.AddressBits
+		if n.shutdown.Stopping() {
+			m.Unready = "is shutting down"
+		} else if can.AwaitsKVM != "" {
+			m.Unready = "is waiting for KVM"
+		}
+	})
+	if err != nil {
+		n.log.Warn("other nodes may not know yet how this node runs instances", "err", err)
+	}
+}
+
+// processors returns those of the nodes with KVM.
+func (n *Node) processors() (out []qemu.Processor) {
+	for _, member := range n.gossip.Members() {
+		if m := member.Meta; m.CPUVendor != "" && n.admit(member.Node) {
+			out = append(out, qemu.Processor{Vendor: m.CPUVendor, Optional: m.CPUFlags, AddressBits: m.AddressBits})
+		}
+	}
+	return out
+}
+
 func (n *Node) gossipState(node fsm.NodeID) string {
 	m, ok := n.gossip.Member(node)
 	switch {

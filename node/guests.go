@@ -15,6 +15,7 @@ import (
 	"hive/awsd"
 	"hive/ebs"
 	"hive/ec2"
+	"hive/ec2/instancetype"
 	"hive/fsm"
 	"hive/net/bgp"
 	"hive/net/dataplane"
@@ -140,6 +141,8 @@ func (n *Node) openInstances(volumes *ebs.Manager, compute *ec2.Service, front *
 		Volumes: guestVolumes{volumes}, Network: network, Sealer: n.box, Peers: n.guests.tunnels, Wrap: n.jailCommand(), GPUs: n.guests.gpus, Clock: n.clock.Now, Log: n.log,
 		Baseline: func() string { return n.tuning.Load().CPUBaseline }, Reach: network.Reach,
 		Integration: func() bool { return n.tuning.Current().GuestIntegration },
+		Threads:     func(name string) int { t, _ := instancetype.Named(name); return t.Threads },
+		Accel:       n.cfg.Accelerator, Processors: n.processors, Probed: n.announceAbilities,
 	})
 	if err != nil {
 		return fmt.Errorf("instances: %w", err)

@@ -38,6 +38,11 @@ func (d *daemon) ownHealth() admin.NodeHealth {
 	if out.Switch = noSwitch == nil; noSwitch != nil && d.guests.network.Load() != nil && d.tuning.Load().Switched {
 		add(admin.Trouble{Kind: admin.TroubleSwitch, Cause: noSwitch.Error()})
 	}
+	if agent := d.guests.agent.Load(); agent != nil {
+		if cause := agent.Abilities().AwaitsKVM; cause != "" {
+			add(admin.Trouble{Kind: admin.TroubleKVM, Cause: cause})
+		}
+	}
 	if volumes := d.guests.volumes.Load(); volumes != nil {
 		for _, t := range volumes.Health() {
 			if !hangs || t.Kind != ebs.DiskHangs { // a hanging disk is already reported

@@ -21,8 +21,9 @@ import (
 
 func (d *daemon) newOperators() *operator.Service {
 	return operator.New(operator.Config{
-		APIPort: cluster.APIPort, Cluster: d.cfg.ClusterID, Region: d.cfg.Region, JoinCommand: d.cfg.JoinCommand,
-		Control: retrying{d.control, d.Node}, Groups: d.operatorGroups, Router: d.router, Placer: d.placer,
+		APIPort: cluster.APIPort, Cluster: d.cfg.ClusterID, Region: d.cfg.Region,
+		JoinCommand: func(token string) string { return d.cfg.JoinCommand(d.dir, token) },
+		Control:     retrying{d.control, d.Node}, Groups: d.operatorGroups, Router: d.router, Placer: d.placer,
 		Registry: d.registry, Sealer: d.box, CA: d.identity.CA, Keys: d.keys, KeyRing: d.rotator,
 		Nodes: peers{d}, Self: self{d}, Instruments: instruments{d},
 		Blobs: d.shards, VolumeLogs: d.logs.Status, Backups: d.backups, Recovery: d.recovery,
@@ -33,7 +34,7 @@ func (d *daemon) newOperators() *operator.Service {
 		RegisterACME: d.acme.Register, ProbeSSO: sso.Probe,
 		SSORedirect: func() string { return d.consoleURL() + console.SSORedirectPath },
 		TestTarget:  d.notify.test, Replication: replication{d.Node},
-		CheckFloating: d.checkFloatingAddress, Usage: d.ledger.Count,
+		CheckFloating: d.checkFloatingAddress, Usage: d.ledger.Count, Shutdown: d.shutdown,
 		Clock: d.clock.Now, Rand: rand.Reader, Log: d.log,
 	})
 }
@@ -105,8 +106,8 @@ func (s self) About() admin.Status {
 // Guests returns nil if the node runs no instances.
 func (s self) Guests(v *fsm.View) *admin.Guests { return s.d.guestStatus(v) }
 
-// Waits lists the pending work of the instances' agent.
-func (s self) Waits() []string { return s.d.guests.waits() }
+// Waits lists the pending work of the instances' agent and of a shutdown.
+func (s self) Waits() []string { return append(s.d.guests.waits(), s.d.shutdown.Waits()...) }
 
 // Stop ends the daemon.
 func (s self) Stop() { s.d.stop() }

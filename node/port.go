@@ -84,6 +84,7 @@ func (d *daemon) peerHandler() http.Handler {
 	mux.HandleFunc("GET /cpu-baseline/{name}", d.serveBaseline)
 	mux.Handle("/points/", d.points)
 	mux.HandleFunc("GET /digest/{group}", d.serveDigest)
+	mux.HandleFunc(shutdownPath, d.serveShutdown)
 	mux.HandleFunc("GET /health", d.serveHealth)
 	mux.HandleFunc("POST "+traceHostPath, d.serveTraceHost)
 	mux.HandleFunc("POST /observe/{what}", d.serveObserve)

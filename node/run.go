@@ -39,6 +39,7 @@ import (
 	"hive/node/recovery"
 	"hive/node/rotation"
 	"hive/node/settings"
+	"hive/node/shutdown"
 	"hive/node/space"
 	"hive/node/support"
 	"hive/node/timesync"
@@ -75,10 +76,12 @@ type Options struct {
 // grace periods one after another, almost 40 s in all. `hive stop` waits for a minute.
 const stopTimeout = 50 * time.Second
 
-// Run is the daemon. It returns after ctx has ended and everything is closed, or when the node cannot continue.
-func Run(ctx context.Context, opts Options) error {
-	ctx, stop := context.WithCancel(ctx)
+// Run is the daemon. It returns after signal has ended and everything is closed, or when the node cannot continue.
+func Run(signal context.Context, opts Options) error {
+	ctx, stop := context.WithCancel(context.WithoutCancel(signal))
 	defer stop()
+	opening := context.AfterFunc(signal, stop)
+	defer opening()
 	d := &daemon{Node: &Node{dir: nodedir.Dir(opts.Dir), opts: opts, log: opts.Log, began: time.Now()}, stop: stop}
 	d.metrics = metrics.NewRegistry()
 	d.guard = membership.NewGuard(membership.GuardConfig{Dir: d.dir, Peers: opts.Peers, Stop: stop, Log: d.log})
@@ -87,6 +90,8 @@ func Run(ctx context.Context, opts Options) error {
 	if err := d.open(ctx); err != nil {
 		return errors.Join(err, d.close())
 	}
+	opening()
+	defer context.AfterFunc(signal, func() { d.signaled(ctx) })()
 	d.log.Info("node", "id", d.cfg.Node, "cluster", d.cfg.ClusterID, "version", cluster.Version, "dir", opts.Dir)
 	err := runInOrder(ctx, d.log, stopTimeout, d.workerTable())
 	if err = errors.Join(err, d.close()); err == nil && d.restarter.Requested() {
@@ -224,6 +229,7 @@ type Node struct {
 	compute   atomic.Pointer[ec2.Service]
 	guests    guests
 	lease     *lease.Host
+	shutdown  *shutdown.Coordinator
 	routes    announcedRoutes
 	events    eventBridge
 	notify    notifications

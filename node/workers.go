@@ -116,7 +116,7 @@ func (d *daemon) workerTable() []worker {
 				restartable("elb-logs", d.elb.logs.Run),
 				restartable("elb-metrics", d.elb.metrics.Run),
 				restartable("queue-watcher", s.messages.Watcher().Run),
-				restartable("service-controllers", runControllers(s.registered)),
+				restartable("service-controllers", d.untilClusterShutdown(runControllers(s.registered))),
 				selfSupervised("console", d.runConsole(s.front)),
 			)
 			if len(s.listeners) > 0 {
@@ -129,8 +129,9 @@ func (d *daemon) workerTable() []worker {
 			return rows
 		}),
 
+		failStop("shutdown", d.shutdown.Run),
 		failStop("systemd", (&systemd.Notifier{
-			Dir: d.opts.Dir, Ready: d.ready, Restarting: d.restarter.Requested, Log: d.log,
+			Dir: d.opts.Dir, Ready: d.ready, Restarting: d.restarter.Requested, Stopping: d.shutdown.Stopping, Log: d.log,
 		}).Run),
 	}
 }

@@ -290,6 +290,7 @@ func (r *reader) instances() {
 	must(r.t, err)
 	r.run("hive image import --arch arm64", "import", "import disk.raw --name other --boot-mode uefi")
 	r.run("hive config emulate=arm64")
+	r.run("hive config accelerator=tcg")
 	r.run("hive config gpus=g4dn@0000:3b:00.0,g4dn@0000:5e:00.0", "0000:", "ffff:") // which no host has
 	// The doctor has an exit code of its own when something is missing.
 	if found, _ := r.try("hive doctor"); !strings.Contains(found, "limits") || !strings.Contains(found, "ffff:5e:00.0") {
@@ -386,7 +387,7 @@ func (r *reader) network() {
 	r.run("hive cluster settings network.encrypted=true", there...)
 	r.run("hive cluster settings KEY=false", append(there, "KEY", "network.encrypted")...)
 	r.rejected("hive cluster settings network.driver=openvswitch", "Open vSwitch is not running", there...)
-	r.run("hive stop", there...)
+	r.run("hive stop --instances", "--instances", "--instances --hive-dir "+r.node(5))
 	r.run("hive config bind=10.0.0.9", append(there, "10.0.0.9", r.ips[4])...)
 	r.run("hive config peers=10.0.0.7", append(there, "10.0.0.7", r.ips[0])...)
 }
@@ -518,6 +519,8 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	if err == nil || !strings.Contains(out, "s3://kept/file") {
 		t.Errorf("the lost object is not named: %v\n%s", err, out)
 	}
+
+	r.run("hive cluster shutdown", "shutdown", "shutdown --yes")
 
 	for _, command := range r.untried() {
 		t.Errorf("the test does not run this command of %s", command)

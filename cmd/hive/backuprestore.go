@@ -118,7 +118,7 @@ func runRestore(c *cli.Context, o restoreOptions) error {
 		}
 		return runNode(c, node.Options{Dir: o.place.dir}, o.place.log)
 	}
-	d, err := startDaemon(o.place.dir, o.place.log)
+	d, err := o.place.run(c.Context)
 	if err != nil {
 		return err
 	}

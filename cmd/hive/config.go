@@ -56,6 +56,10 @@ func choices() []choice {
 			}
 			return nil
 		}},
+		{"accelerator", func(c nodedir.Config) string { return c.Accelerator }, func(c *nodedir.Config, s string) error {
+			c.Accelerator = s
+			return nil
+		}},
 		{"gpus", func(c nodedir.Config) string { return c.GPUs.String() }, func(c *nodedir.Config, s string) (err error) {
 			c.GPUs, err = nodedir.ParseGPUs(s)
 			return err
@@ -91,7 +95,7 @@ func configCommand() *cli.Command {
 	return &cli.Command{
 		Name: "config", Category: categoryCluster, Usage: "show or change this node's configuration",
 		ArgsUsage: "[KEY=VALUE …]",
-		Description: `Except for gpus and peers, the keys match the flags of "hive init". An empty value restores the
+		Description: `Most keys match the flags of "hive init". An empty value restores the
 default. Changes take effect when the daemon restarts. Changes that would break the node are
 rejected. For cluster-wide settings, see "hive cluster settings".
 
@@ -102,6 +106,7 @@ rejected. For cluster-wide settings, see "hive cluster settings".
   vcpus=32             vCPUs allocatable to instances
   memory=65536         memory allocatable to instances, in MiB
   emulate=arm64        additional instance architecture to emulate (slow)
+  accelerator=tcg      emulate instances (slow) instead of using or waiting for KVM
   gpus=g4dn@ADDRESS    PCI devices by instance family, such as g4dn@0000:3b:00.0,g4dn@0000:5e:00.0
   vxlan-port=4789      UDP port for VXLAN traffic between nodes
   log-level=debug      minimum log level: debug, info, warn or error

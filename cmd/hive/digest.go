@@ -16,7 +16,7 @@ type digestOptions struct{ dir string }
 func clusterCommand() *cli.Command {
 	var o digestOptions
 	return &cli.Command{
-		Name: "cluster", Category: categoryCluster, Usage: "manage cluster settings and check consistency",
+		Name: "cluster", Category: categoryCluster, Usage: "configure, check or shut down the cluster",
 		Subcommands: []*cli.Command{{
 			Name: "digest", Usage: "compare the state of every Raft group on all nodes",
 			Description: `Every node hashes its state of each Raft group at the same index. Exits with status 1 if the
@@ -27,7 +27,7 @@ Examples:
   hive cluster digest --output json`,
 			Flags:  []cli.Flag{dirFlag(&o.dir)},
 			Action: func(c *cli.Context) error { return runDigest(c, o) },
-		}, settingsCommand()},
+		}, settingsCommand(), clusterShutdownCommand()},
 	}
 }
 

@@ -43,11 +43,11 @@ func smokeImage(ctx context.Context, d daemonClient, out output, image string) (
 		return image, nil
 	}
 	in := admin.ImagePullRequest{Reference: image, Arch: qemu.HostArch()}
-	if _, err := imagecatalog.Find(in.Reference, in.Arch); err != nil {
+	if _, err := imagecatalog.Outline(in.Reference, in.Arch); err != nil {
 		return "", err
 	}
 	var catalog []admin.CatalogImage
-	if err := d.Do(ctx, "GET", "/v1/images/catalog", nil, &catalog); err != nil {
+	if err := d.Do(ctx, "GET", catalogPath, nil, &catalog); err != nil {
 		return "", err
 	}
 	for _, x := range catalog {

@@ -51,7 +51,7 @@ func runImagePull(c *cli.Context, dir string, in admin.ImagePullRequest) error {
 		return err
 	}
 	in.Reference = c.Args().First()
-	entry, err := imagecatalog.Find(in.Reference, in.Arch)
+	entry, err := imagecatalog.Outline(in.Reference, in.Arch)
 	if err != nil {
 		return usagef("%v", err)
 	}
@@ -83,9 +83,6 @@ func runImagePull(c *cli.Context, dir string, in admin.ImagePullRequest) error {
 			return fmt.Errorf("%s was pulled, but has no fixed ID: %w", pull.Image, d.explain(err))
 		}
 	}
-	if entry.NeedsSeed {
-		out.say("warning: this image ignores key pairs and user data: attach a NoCloud seed volume to log in")
-	}
 	return out.answer(pull, func(w io.Writer) { fmt.Fprintln(w, pull.Image) })
 }
 
@@ -107,32 +104,4 @@ func followPull(ctx context.Context, d daemonClient, out output, pull *admin.Ima
 		*pull = now
 	}
 	return nil
-}
-
-func imageCatalogCommand() *cli.Command {
-	var dir string
-	return &cli.Command{
-		Name: "catalog", Usage: "list the images that you can pull",
-		Description: `The JSON output includes the URLs that a mirror must copy.
-
-Examples:
-  hive image catalog
-  hive image catalog --output json`,
-		Flags: []cli.Flag{dirFlag(&dir)},
-		Action: func(c *cli.Context) error {
-			if err := arguments(c, 0, 0); err != nil {
-				return err
-			}
-			var all []admin.CatalogImage
-			if err := ask(c, dir, "GET", "/v1/images/catalog", nil, &all); err != nil {
-				return err
-			}
-			return outputOf(c).answer(all, func(w io.Writer) {
-				row(w, "NAME", "ARCHITECTURE", "OWNER", "ROOT DEVICE", "USER", "IMAGE")
-				for _, x := range all {
-					row(w, x.Reference, x.Arch, x.OwnerID, x.RootDevice, x.User, orDash(x.Image))
-				}
-			})
-		},
-	}
 }

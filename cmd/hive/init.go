@@ -40,14 +40,25 @@ type placeOptions struct {
 	limits                  nodedir.Limits
 	log                     logOptions
 
-	command string                                                                 // the user has called; "": init or join
-	start   func(ctx context.Context, dir string, log logOptions) (*daemon, error) // nil: startDaemon
+	command string // the user has called; "": init or join
 }
 
-// run starts the daemon of the new node in the background.
+// isService reports whether the node is the one that the installed systemd service runs.
+func (o placeOptions) isService(ctx context.Context) bool {
+	return o.dir == serviceDir && serviceKnown(ctx)
+}
+
+// run starts the node's daemon in the background, unless it is running.
 func (o placeOptions) run(ctx context.Context) (*daemon, error) {
-	if o.start != nil {
-		return o.start(ctx, o.dir, o.log)
+	pid, err := daemonPID(o.dir)
+	if err != nil {
+		return nil, err
+	}
+	if pid == 0 && o.isService(ctx) {
+		if err := o.log.keep(o.dir); err != nil {
+			return nil, err
+		}
+		return startService(ctx, o.dir)
 	}
 	return startDaemon(o.dir, o.log)
 }

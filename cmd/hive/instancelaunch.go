@@ -125,7 +125,7 @@ func (o *launchOptions) launch(ctx context.Context, api *ec2.Client, image strin
 			return "", usagef("the cluster does not offer %s: choose another --type", o.size)
 		}
 		archs := sizes.InstanceTypes[0].ProcessorInfo.SupportedArchitectures
-		entry, err := imagecatalog.Find(image, string(archs[len(archs)-1]))
+		entry, err := imagecatalog.Outline(image, string(archs[len(archs)-1]))
 		if err != nil {
 			return "", usagef("%v", err)
 		}

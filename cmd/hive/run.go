@@ -57,6 +57,18 @@ func (o *logOptions) follow(c *cli.Context, dir string) error {
 	return nil
 }
 
+// keep saves the options that differ from the defaults, for a daemon that gets no flags.
+func (o logOptions) keep(dir string) error {
+	if o.level == "info" && o.format == "text" {
+		return nil
+	}
+	_, err := nodedir.Dir(dir).Configure(func(cfg *nodedir.Config) error {
+		cfg.Log.Level, cfg.Log.Format = o.level, o.format
+		return nil
+	})
+	return err
+}
+
 // logger returns a logger with the level of the options, which changeable can change later.
 func (o logOptions) logger(w io.Writer, changeable *slog.LevelVar) (*slog.Logger, error) {
 	var level slog.Level

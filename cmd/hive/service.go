@@ -6,12 +6,14 @@ import (
 	"os/exec"
 	"strings"
 	"time"
+
+	"hive/node/nodedir"
 )
 
 // The systemd service that Hive's packages and `make install` bring, and the directory of its node.
 const (
 	serviceName = "hive.service"
-	serviceDir  = "/var/lib/hive"
+	serviceDir  = nodedir.ServiceDir
 )
 
 // serviceWithin is the time limit for the daemon's process to appear.
@@ -24,7 +26,7 @@ func serviceKnown(ctx context.Context) bool {
 
 // startService has systemd run the node in dir now and after each start of this machine. It does not wait until the node
 // serves, which can take until other nodes have joined.
-func startService(ctx context.Context, dir string, _ logOptions) (*daemon, error) {
+func startService(ctx context.Context, dir string) (*daemon, error) {
 	client, err := daemonOf(dir)
 	if err != nil {
 		return nil, err

@@ -31,6 +31,7 @@ default.
   instances.lease=30s              network outage that instances tolerate; delays failover by the same time
   instances.other-zones=true       allow failover to other zones if an instance's zone has no capacity
   instances.restart-after=10m      how long a daemon can be down before its instances restart elsewhere
+  instances.shutdown-timeout=5m    how long guests have to shut down with their host or the cluster
   nats.url=nats://HOST:4222        external NATS server that receives events instead of the embedded one
   network.driver=openvswitch       network driver for newly started instances (default: the kernel)
   network.encrypted=true           encrypt instance traffic between nodes

@@ -26,7 +26,7 @@ func setupCommand() *cli.Command {
 	place := &o.init.place
 	return &cli.Command{
 		Name: "setup", Category: categoryCluster, Usage: "set up this host as a node interactively",
-		Description: "Runs init or join in " + serviceDir + `and enables the systemd service, if it is installed.
+		Description: "Runs init or join in " + serviceDir + ` and enables the systemd service, if it is installed.
 Prompts only for values that are not specified as flags.
 
 Examples:
@@ -107,10 +107,9 @@ func awaitConsole(c *cli.Context, dir string) (link admin.ConsoleLink, err error
 func (o setupOptions) create(c *cli.Context) error {
 	place := &o.init.place
 	place.command, place.log = "setup", logOptions{level: "info", format: "text"}
-	service := place.dir == serviceDir && serviceKnown(c.Context)
 	runner := "running in the background until the next reboot"
-	if service {
-		place.start, runner = startService, "managed by systemd as "+serviceName
+	if place.isService(c.Context) {
+		runner = "managed by systemd as " + serviceName
 	}
 	out := outputOf(c)
 	if o.join == "" {

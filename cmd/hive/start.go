@@ -164,9 +164,6 @@ func startInBackground(c *cli.Context, place placeOptions) error {
 	if err := place.log.follow(c, place.dir); err != nil {
 		return err
 	}
-	if pid == 0 && place.dir == serviceDir && serviceKnown(c.Context) {
-		place.start = startService
-	}
 	d, err := place.run(c.Context)
 	if err != nil {
 		return err

@@ -16,8 +16,9 @@ import (
 )
 
 type stopOptions struct {
-	dir     string
-	timeout time.Duration
+	dir       string
+	timeout   time.Duration
+	instances bool
 }
 
 func timeoutFlag(dest *time.Duration, value time.Duration) cli.Flag {
@@ -32,13 +33,23 @@ func stopCommand() *cli.Command {
 their disk I/O paused until the daemon restarts. The command does nothing if the daemon is not
 running.
 
+With --instances, they are first migrated, or else shut down until the node starts again. Under
+systemd, a shutdown of the host does this automatically.
+
 Examples:
   hive stop
   hive stop --hive-dir /var/lib/hive --timeout 2m`,
-		Flags: []cli.Flag{dirFlag(&o.dir), timeoutFlag(&o.timeout, time.Minute)},
+		Flags: []cli.Flag{
+			dirFlag(&o.dir), timeoutFlag(&o.timeout, time.Minute),
+			&cli.BoolFlag{Name: "instances", Destination: &o.instances,
+				Usage: "first migrate or shut down the node's instances; the default timeout is then 30m"},
+		},
 		Action: func(c *cli.Context) error {
 			if err := arguments(c, 0, 0); err != nil {
 				return err
+			}
+			if o.instances {
+				return runShutdown(c, o, admin.ShutdownRequest{})
 			}
 			return runStop(c, o)
 		},
@@ -92,13 +103,18 @@ func stopNode(ctx context.Context, dir string, show func(waits []string)) (bool,
 	if err != nil && !errors.Is(err, unix.ESRCH) {
 		return true, fmt.Errorf("stop the node in %s (process %d): %w", dir, pid, err)
 	}
+	return true, followStop(ctx, client, dir, pid, show)
+}
+
+// followStop shows the progress of a stopping daemon until its process has ended.
+func followStop(ctx context.Context, client *admin.Client, dir string, pid int, show func(waits []string)) error {
 	watching, done := context.WithCancel(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() { watchStop(watching, client, show) })
-	err = awaitGone(ctx, dir, pid)
+	err := awaitGone(ctx, dir, pid)
 	done()
 	watch.Wait()
-	return true, err
+	return err
 }
 
 // watchStop shows the work for which a stopping daemon waits, until it stops answering.

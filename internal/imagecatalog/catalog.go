@@ -38,29 +38,31 @@ type Entry struct {
 	RootDevice string   `json:"root_device"`
 	RootGiB    int64    `json:"root_gib"` // default size of the root volume, unless the disk is larger
 	User       string   `json:"user"`
-	// NeedsSeed marks images that ignore EC2's metadata service and read a NoCloud seed disk.
-	NeedsSeed bool `json:"needs_seed"`
+	// Seed names the program that reads a NoCloud seed disk, in images that ignore EC2's metadata service.
+	Seed  string `json:"seed"`
+	Added bool   `json:"-"` // by an operator
 }
 
-var entries = sync.OnceValue(func() (all []Entry) {
-	var distributions []struct {
-		Entry
-		Releases      []map[string]string
-		Architectures map[string]map[string]string
-	}
-	if err := json.Unmarshal(catalog, &distributions); err != nil {
+type distribution struct {
+	Entry
+	Releases      []map[string]string
+	Architectures map[string]map[string]string
+}
+
+var distributions = sync.OnceValue(func() (all []distribution) {
+	if err := json.Unmarshal(catalog, &all); err != nil {
 		panic(err) // the file is embedded and tested
-	}
-	for _, d := range distributions {
-		for _, release := range d.Releases {
-			for _, arch := range []string{"x86_64", "arm64"} {
-				d.Version, d.Arch = release["version"], arch
-				all = append(all, d.expand(release).expand(d.Architectures[arch]))
-			}
-		}
 	}
 	return all
 })
+
+func (d distribution) entries(release map[string]string) (out Catalog) {
+	for _, arch := range []string{"x86_64", "arm64"} {
+		d.Version, d.Arch = release["version"], arch
+		out = append(out, d.expand(release).expand(d.Architectures[arch]))
+	}
+	return out
+}
 
 func (e Entry) expand(variables map[string]string) Entry {
 	e.Parameters = slices.Clone(e.Parameters)
@@ -76,13 +78,23 @@ func (e Entry) expand(variables map[string]string) Entry {
 	return e
 }
 
-// All returns the catalog, ordered by name and version.
-func All() []Entry { return slices.Clone(entries()) }
+// Catalog is ordered by name and version.
+type Catalog []Entry
+
+// Builtin returns the releases that this version of Hive knows.
+func Builtin() (all Catalog) {
+	for _, d := range distributions() {
+		for _, release := range d.Releases {
+			all = append(all, d.entries(release)...)
+		}
+	}
+	return all
+}
 
 // Find returns the entry for NAME:VERSION.
-func Find(reference, arch string) (Entry, error) {
+func (c Catalog) Find(reference, arch string) (Entry, error) {
 	var known []string
-	for _, e := range entries() {
+	for _, e := range c {
 		if e.Arch != arch {
 			continue
 		}
@@ -99,7 +111,7 @@ func Find(reference, arch string) (Entry, error) {
 
 // OwnerOf returns the AWS account that publishes an SSM parameter.
 func OwnerOf(parameter string) (id string, ok bool) {
-	for _, e := range entries() {
+	for _, e := range distributions() {
 		if e.Namespace != "" && strings.HasPrefix(parameter, e.Namespace) {
 			return e.OwnerID, true
 		}

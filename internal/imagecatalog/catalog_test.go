@@ -9,7 +9,7 @@ import (
 
 func TestEveryEntryIsComplete(t *testing.T) {
 	seen := map[string]bool{}
-	for _, e := range All() {
+	for _, e := range Builtin() {
 		url := e.URL("", e.File)
 		if strings.Contains(fmt.Sprint(url, e.Title, e.Checksums, e.ImageName, e.Parameters), "{") || seen[url] ||
 			!strings.HasPrefix(url, "https://") || len(e.OwnerID) != 12 || e.User == "" || e.RootDevice == "" {
@@ -41,7 +41,7 @@ SHA256 (Rocky-9-GenericCloud-Base-99/../1.aarch64.qcow2) = !`, "Rocky-9-EC2-Base
 		{"ubuntu:24.04", "\ufeff@ *ubuntu-24.04-server-cloudimg-arm64.img\r\n",
 			"ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-arm64-server-19700101"},
 	} {
-		e, err := Find(c.reference, "arm64")
+		e, err := Builtin().Find(c.reference, "arm64")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -51,6 +51,27 @@ SHA256 (Rocky-9-GenericCloud-Base-99/../1.aarch64.qcow2) = !`, "Rocky-9-EC2-Base
 		}
 		if got, err := e.Latest([]byte("<html>Sign in</html>"), time.Unix(0, 0)); err == nil {
 			t.Errorf("%s: a web page gave %+v", c.reference, got)
+		}
+	}
+}
+
+func TestAnAddedReleaseFollowsItsDistribution(t *testing.T) {
+	catalog, err := Builtin().With("debian:14", []string{"codename=forky"})
+	e, missing := catalog.Find("debian:14", "arm64")
+	const want = "https://cloud.debian.org/images/cloud/forky/latest/debian-14-generic-arm64.qcow2"
+	if err != nil || missing != nil || e.URL("", e.File) != want || !e.Added {
+		t.Errorf("%+v, %v, %v", e, err, missing)
+	}
+	if catalog, err = Builtin().With("alpine:3.24", []string{"release=3.24.9"}); err != nil || len(catalog) != len(Builtin()) {
+		t.Errorf("a replaced release: %d entries, %v", len(catalog), err)
+	}
+	for _, bad := range []string{
+		"debian", "plan9:4", "rocky:../x", "debian:14", "debian:14 codename", "debian:14 codename=a/b", "rocky:11 a=b",
+		"rocky:11 version=12", "debian:14 codename=a codename=b",
+	} {
+		words := strings.Fields(bad)
+		if _, err := Builtin().With(words[0], words[1:]); err == nil {
+			t.Errorf("%s was accepted", bad)
 		}
 	}
 }

@@ -66,6 +66,9 @@ const (
 	// TroubleOverdue says that the periodic work in Worker has not completed since Since.
 	TroubleOverdue = "overdue"
 
+	// TroubleKVM says that the node has had KVM, and starts no instances until it works again.
+	TroubleKVM = "kvm"
+
 	// TroubleBridge says that the bridged subnet in Resource is not connected to its LAN.
 	TroubleBridge = "bridge"
 

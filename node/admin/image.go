@@ -15,8 +15,15 @@ type CatalogImage struct {
 	User         string `json:"user"`
 	URL          string `json:"url"` // "*" stands for the build number
 	ChecksumsURL string `json:"checksums_url"`
-	NeedsSeed    bool   `json:"needs_seed,omitempty"` // it ignores EC2's metadata service
+	NeedsSeed    bool   `json:"needs_seed,omitempty"` // its instances get a NoCloud seed disk
 	Image        string `json:"image_id,omitempty"`   // if it was pulled
+	Added        bool   `json:"added,omitempty"`      // by an operator
+}
+
+// CatalogRelease is the body of PUT /v1/images/catalog. DELETE /v1/images/catalog/REFERENCE removes it.
+type CatalogRelease struct {
+	Reference string   `json:"reference"`
+	Variables []string `json:"variables,omitempty"` // NAME=VALUE
 }
 
 // ImagePullRequest is the body of POST /v1/images/pulls.

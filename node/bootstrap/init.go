@@ -271,7 +271,7 @@ func (o InitOptions) store(
 func (o InitOptions) answer(dir nodedir.Dir, cfg nodedir.Config, g genesis) (Initialised, error) {
 	out := Initialised{
 		ClusterID: cfg.ClusterID, Node: cfg.Node, Dir: o.Dir, Token: g.Token, AccessKey: g.Access, Nodes: g.Nodes,
-		JoinCommand: cfg.JoinCommand(g.Token), Credentials: dir.Path(nodedir.FileCredentials),
+		JoinCommand: cfg.JoinCommand(dir, g.Token), Credentials: dir.Path(nodedir.FileCredentials),
 		Endpoint: dir.Endpoint(cfg), CAFile: dir.Path(nodedir.FileCA), HostsFile: dir.Path(nodedir.FileHosts),
 		ZoneFile: dir.Path(nodedir.FileZone),
 	}

@@ -350,7 +350,7 @@ func (r *restoration) store() error {
 	if !r.To.IsZero() {
 		r.out.Of = r.To.UTC()
 	}
-	r.out.JoinCommand = r.cfg.JoinCommand(r.founded.Token.String())
+	r.out.JoinCommand = r.cfg.JoinCommand(r.dir, r.founded.Token.String())
 	r.out.Endpoint = r.dir.Endpoint(r.cfg)
 	r.out.CAFile = r.dir.Path(nodedir.FileCA)
 	return r.dir.WriteJSON(nodedir.FileNode, r.cfg)

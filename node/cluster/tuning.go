@@ -74,6 +74,8 @@ type Tuning struct {
 	ReplaceAfter time.Duration `json:"replace_after,omitempty"`
 	// RestartAfter is how long the daemon of a node may be away until its instances start on others; 0: DefaultRestartAfter.
 	RestartAfter time.Duration `json:"restart_after,omitempty"`
+	// ShutdownTimeout is how long guests have to shut down with their host; 0: DefaultShutdownTimeout.
+	ShutdownTimeout time.Duration `json:"shutdown_timeout,omitempty"`
 	// CPUBaseline is the microarchitecture level of x86_64 guests that start from now on; "": that of their host.
 	CPUBaseline string `json:"cpu_baseline,omitempty"`
 	// GuestIntegration gives guests that start from now on EC2's device names and the API's address.
@@ -121,9 +123,13 @@ const DefaultReplaceAfter = 15 * time.Minute
 // DefaultRestartAfter is the default of instances.restart-after: time for an upgrade or the restart of a host.
 const DefaultRestartAfter = 2 * time.Minute
 
+// DefaultShutdownTimeout is the default of instances.shutdown-timeout.
+const DefaultShutdownTimeout = 2 * time.Minute
+
 // CheckInstanceSettings refuses settings for instances at which a member of an older version would stop.
 func (t Tuning) CheckInstanceSettings(v *fsm.View) error {
-	if (t.CPUBaseline != "" || t.Lease != 0 || t.GuestIntegration || t.UnderlayMTU != 0) && !fsm.LevelReached(v, 3) {
+	if (t.CPUBaseline != "" || t.Lease != 0 || t.GuestIntegration || t.UnderlayMTU != 0) && !fsm.LevelReached(v, 3) ||
+		t.ShutdownTimeout != 0 && !fsm.LevelReached(v, 4) {
 		return fmt.Errorf("%w: upgrade all nodes before you change this setting", fsm.ErrNewer)
 	}
 	return nil
@@ -154,7 +160,8 @@ func (t Tuning) Settings() [][2]string {
 		{"index.replicas", number(int64(t.IndexReplicas))}, {"index.split-keys", number(int64(t.IndexSplitKeys))},
 		{"instances.cpu-baseline", t.CPUBaseline}, {"instances.guest-integration", yes(t.GuestIntegration)},
 		{"instances.lease", duration(t.Lease)},
-		{"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)}, {KeyNATSURL, t.NATSURL},
+		{"instances.other-zones", yes(t.OtherZones)}, {"instances.restart-after", duration(t.RestartAfter)},
+		{"instances.shutdown-timeout", duration(t.ShutdownTimeout)}, {KeyNATSURL, t.NATSURL},
 		{"network.driver", driver(t.Switched)}, {"network.encrypted", yes(t.Encrypted)},
 		{"network.reachable", ranges(t.Reachable)}, {"network.underlay-mtu", number(int64(t.UnderlayMTU))},
 		{"placement.auto-rebalance", yes(t.AutoRebalance)}, {"placement.repair-rate", number(t.RepairRate)},
@@ -313,6 +320,14 @@ func (t *Tuning) Set(key, value string) error {
 		if t.RestartAfter = d; d == DefaultRestartAfter {
 			t.RestartAfter = 0
 		}
+	case "instances.shutdown-timeout":
+		d, err := time.ParseDuration(cmp.Or(value, DefaultShutdownTimeout.String()))
+		if err != nil || d < time.Second || d > 10*time.Minute {
+			return bad("a duration from 1s to 10m")
+		}
+		if t.ShutdownTimeout = d; d == DefaultShutdownTimeout {
+			t.ShutdownTimeout = 0
+		}
 	case KeyNATSURL:
 		u, err := url.Parse(value)
 		if value != "" && (err != nil || u.Host == "" || !slices.Contains([]string{"nats", "tls"}, u.Scheme)) {
@@ -429,7 +444,8 @@ func (t *Tuning) Set(key, value string) error {
 		return fmt.Errorf("%w: unknown setting %q: expected one of acm.acme, api.https-only, audit.days, audit.keep, "+
 			"endpoint.address, endpoint.domain.DOMAIN, endpoint.name, images.mirror, index.replicas, index.split-keys, "+
 			"instances.cpu-baseline, instances.guest-integration, "+
-			"instances.lease, instances.other-zones, instances.restart-after, nats.url, network.driver, network.encrypted, "+
+			"instances.lease, instances.other-zones, instances.restart-after, instances.shutdown-timeout, "+
+			"nats.url, network.driver, network.encrypted, "+
 			"network.reachable, network.underlay-mtu, placement.auto-rebalance, placement.repair-rate, "+
 			"placement.replace-after, route53.external-checks, s3.accept-us-east-1, "+
 			"s3.acls, s3.day, s3.replication, smtp.from, smtp.url, sts.issuer, throttle.ACTION, "+

@@ -73,6 +73,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			[]want{{"n-2 is rebuilding shards (the store was empty): 7 of 9 blobs checked, running for 5m0s", "before you stop or remove another node"}}},
 		"lost blobs": {trouble(admin.Trouble{Kind: admin.TroubleLost, Count: 1}), []want{{"n-2 cannot repair 1 blob", "Bring nodes back"}}},
 		"no session": {trouble(admin.Trouble{Kind: admin.TroubleBGP, Cause: "192.0.2.1: connection refused"}), []want{{"n-2 has no BGP session with 192.0.2.1: connection refused", "port 179"}}},
+		"no KVM":     {trouble(admin.Trouble{Kind: admin.TroubleKVM}), []want{{"n-2 is waiting for KVM", "accelerator=tcg"}}},
 		"no switch":  {trouble(admin.Trouble{Kind: admin.TroubleSwitch}), []want{{"Open vSwitch is not running on n-2", "openvswitch-switch"}}},
 		"full volumes": {trouble(admin.Trouble{Kind: admin.TroubleWritesWait, Volume: "vol-1"}, admin.Trouble{Kind: admin.TroubleWritesWait, Volume: "vol-2"}),
 			[]want{{"Writes to 2 volumes on n-2 have been waiting for free space", "Delete objects"}}},

@@ -177,6 +177,11 @@ func (d *diagnosis) trouble(node fsm.NodeID, t admin.Trouble, count int) {
 			"The destination is not receiving new objects. They remain queued and will be replicated later.",
 			"Check the destination and credentials with `hive replication-target test`. "+
 				"`hive replication status` shows the backlog.")
+	case admin.TroubleKVM:
+		d.add(fmt.Sprintf("%s is waiting for KVM, which it has had before: %s.", node, t.Cause),
+			"It takes no new instances, and its own stay pending instead of starting under slow emulation.",
+			"Enable virtualization in the host's firmware and load the KVM module. To accept emulation, run "+
+				"`hive config accelerator=tcg` on the node and restart its daemon.")
 	case admin.TroubleSwitch:
 		d.add(fmt.Sprintf("Open vSwitch is not running on %s, but the network.driver setting requires it.", node),
 			"Instances cannot start on this node. Instances that use the kernel driver are not affected.",

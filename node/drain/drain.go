@@ -118,20 +118,42 @@ func (d *Drainer) Run(ctx context.Context, compute Scheduler, agent *vm.Agent) e
 
 // leavingInstances returns the instances that run here and are to leave.
 func (d *Drainer) leavingInstances() (self fsm.Member, out map[fsm.InstanceID]bool, err error) {
-	out = map[fsm.InstanceID]bool{}
 	err = d.cfg.Control.View(func(v *fsm.View) error {
 		self, _ = fsm.Members.Get(v, d.cfg.Node)
-		if !self.GivesInstances() {
-			return nil
-		}
-		for id, i := range fsm.Instances.By(v, fsm.ByNode, string(d.cfg.Node)) {
-			if i.State == fsm.InstanceRunning {
-				out[id] = true
-			}
+		if self.GivesInstances() {
+			out = d.running(v)
 		}
 		return nil
 	})
 	return self, out, err
+}
+
+func (d *Drainer) running(v *fsm.View) map[fsm.InstanceID]bool {
+	out := map[fsm.InstanceID]bool{}
+	for id, i := range fsm.Instances.By(v, fsm.ByNode, string(d.cfg.Node)) {
+		if i.State == fsm.InstanceRunning {
+			out[id] = true
+		}
+	}
+	return out
+}
+
+// MigrateAll tries once to migrate each running instance, without a recorded drain.
+func (d *Drainer) MigrateAll(ctx context.Context, compute Scheduler, agent *vm.Agent) error {
+	var running map[fsm.InstanceID]bool
+	failures := d.cfg.Control.View(func(v *fsm.View) error { running = d.running(v); return nil })
+	for id := range running {
+		_, to, err := compute.MoveTarget(ctx, id, "")
+		if err == nil {
+			_, err = agent.Move(ctx, id, to, func(vm.Moving) {})
+		} else if !errors.Is(err, ec2.ErrNoTarget) && !errors.Is(err, fsm.ErrNotFound) {
+			return errors.Join(failures, err) // without a quorum, each further attempt would only take time
+		}
+		if err != nil {
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", id, err))
+		}
+	}
+	return failures
 }
 
 // migrate moves an instance. If it cannot move while it runs, a drain with --stop has it shut down, and it starts on

@@ -139,10 +139,17 @@ func (d Dir) Endpoint(c Config) string {
 	return scheme + net.JoinHostPort(c.Advertise, cluster.APIPort)
 }
 
-// JoinCommand returns the command with which another node joins through this one.
-func (c Config) JoinCommand(token string) string {
-	return fmt.Sprintf("hive admin join --region %s --az %s --node NAME --host %s --token %s --data-dir ~/hive/",
-		c.Region, c.Zone, net.JoinHostPort(c.Advertise, cluster.Port), token)
+// ServiceDir is the directory of the node that the systemd service runs.
+const ServiceDir = "/var/lib/hive"
+
+// JoinCommand returns the command with which another node joins through the one in dir. If that is a service, the new
+// node becomes one too.
+func (c Config) JoinCommand(dir Dir, token string) string {
+	if dir != ServiceDir {
+		dir = "~/hive/"
+	}
+	return fmt.Sprintf("hive admin join --region %s --az %s --node NAME --host %s --token %s --data-dir %s",
+		c.Region, c.Zone, net.JoinHostPort(c.Advertise, cluster.Port), token, dir)
 }
 
 // HostTag returns a tag for the names of the namespaces and devices that this node creates. It keeps the nodes on one

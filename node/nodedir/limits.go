@@ -24,6 +24,8 @@ type Limits struct {
 	// all hosts for x86_64.
 	Emulate []string `json:"emulate,omitzero"`
 	GPUs    GPUs     `json:"gpus,omitempty"`
+	// Accelerator is "tcg" to emulate guests even on a node that has, or has had, KVM.
+	Accelerator string `json:"accelerator,omitempty"`
 }
 
 const (
@@ -94,6 +96,9 @@ func (l Limits) Validate() error {
 		if arch != qemu.X86 && arch != qemu.ARM {
 			return fmt.Errorf("%w: unsupported architecture %q: specify %s or %s", cluster.ErrBadInput, arch, qemu.X86, qemu.ARM)
 		}
+	}
+	if l.Accelerator != "" && l.Accelerator != qemu.TCG {
+		return fmt.Errorf("%w: invalid accelerator %q: specify tcg, or nothing for KVM", cluster.ErrBadInput, l.Accelerator)
 	}
 	return l.GPUs.Validate()
 }

@@ -102,7 +102,7 @@ func saveFixedIDs(d *fsm.Draft, source fsm.Image, ids admin.FixedImageIDs) error
 		x.ID, x.Name, x.CopyOf = fsm.ImageID(id), "fixed/"+id, source.ID
 		x.Protection, x.ProtectedUntil = "", 0
 		if p := source.Publisher; p != nil { // without the checksum, by which a pull finds the source
-			x.Publisher = &fsm.Publisher{OwnerID: p.OwnerID, OwnerAlias: p.OwnerAlias}
+			x.Publisher = &fsm.Publisher{OwnerID: p.OwnerID, OwnerAlias: p.OwnerAlias, Seed: p.Seed}
 		}
 		if other, ok := fsm.Images.Read(d, x.ID); ok {
 			if other.Account == x.Account && slices.Equal(other.Mappings, x.Mappings) {

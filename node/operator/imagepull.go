@@ -15,30 +15,10 @@ import (
 
 const maxChecksumFile = 1 << 20 // bytes
 
-// ImageCatalog lists the images that can be pulled.
-func (o *Operator) ImageCatalog(ctx context.Context) (out []admin.CatalogImage, err error) {
-	if err := o.cfg.Control.ReadIndex(ctx); err != nil {
-		return nil, err
-	}
-	err = o.cfg.Control.View(func(v *fsm.View) error {
-		for _, e := range imagecatalog.All() {
-			alias, _ := fsm.ImageAliases.Get(v, e.HiveParameter(e.Arch))
-			image, _ := fsm.Images.Get(v, alias.Image)
-			out = append(out, admin.CatalogImage{
-				Reference: e.Reference(), Title: e.Title, Arch: e.Arch, OwnerID: e.OwnerID, RootDevice: e.RootDevice,
-				User: e.User, URL: e.URL("", e.File), ChecksumsURL: e.URL("", e.Checksums), NeedsSeed: e.NeedsSeed,
-				Image: string(image.ID),
-			})
-		}
-		return nil
-	})
-	return out, err
-}
-
 // PullImage starts an import task for the current build of a catalog image. If that build is being pulled or is
 // present already, it returns that pull or image.
 func (o *Operator) PullImage(ctx context.Context, in admin.ImagePullRequest) (out admin.ImagePull, err error) {
-	entry, err := imagecatalog.Find(in.Reference, in.Arch)
+	entry, err := o.catalogEntry(ctx, in.Reference, in.Arch)
 	if err != nil {
 		return out, err
 	}
@@ -96,6 +76,7 @@ func (o *Operator) resolvePull(ctx context.Context, e imagecatalog.Entry, mirror
 		URL: e.URL(mirror, build.File), Name: build.ImageName, RootDevice: e.RootDevice, RootSize: e.RootGiB,
 		Publisher: fsm.Publisher{
 			OwnerID: e.OwnerID, OwnerAlias: e.OwnerAlias, Reference: e.Reference(), Checksum: string(build.Checksum),
+			Seed: e.Seed,
 		},
 		Parameters: []fsm.PublicParameter{{Name: e.HiveParameter(e.Arch)}, {Name: e.HiveParameter("user"), Value: e.User}},
 	}

@@ -152,7 +152,8 @@ type Config struct {
 	Rand  io.Reader
 	Log   *slog.Logger
 	// Usage is usage.Ledger.Count.
-	Usage func(context.Context, fsm.AccountID) (bytes int64, largest map[string]int64, err error)
+	Usage    func(context.Context, fsm.AccountID) (bytes int64, largest map[string]int64, err error)
+	Shutdown Shutdown
 }
 
 // Keys is the key store of the accounts' data.

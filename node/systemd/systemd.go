@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ type Notifier struct {
 	Dir        string       // contains the admin socket
 	Ready      func() error // why the node cannot serve clients, or nil
 	Restarting func() bool  // whether the daemon stops in order to restart in place
+	Stopping   func() bool  // whether it is shutting down with its guests
 	Log        *slog.Logger
 }
 
@@ -89,6 +91,9 @@ func (n *Notifier) Run(ctx context.Context) error {
 			} else if ready {
 				n.Log.Warn("daemon health check failed; not notifying the systemd watchdog", "err", err)
 			}
+			if n.Stopping() { // that has time limits of its own
+				lines = append(lines, fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", stopTimeout.Microseconds()))
+			}
 			if now := n.stateLine(about, err); now != last {
 				last, lines = now, append(lines, "STATUS="+now)
 			}
@@ -111,6 +116,26 @@ func (n *Notifier) stopMessage(s notifySocket) []string {
 		return []string{"RELOADING=1", s.watchdogTimeout(restartTimeout), "STATUS=restarting with the installed binary"}
 	}
 	return []string{"STOPPING=1", "STATUS=finishing requests and flushing volumes"}
+}
+
+// stopTimeout is TimeoutStopSec of the unit.
+const stopTimeout = 3 * time.Minute
+
+// HostStopping reports whether systemd stops this service because the host shuts down. The signal is the same as for a
+// restart of the service.
+func HostStopping(ctx context.Context) (bool, error) {
+	if os.Getenv("NOTIFY_SOCKET") == "" {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "systemctl", "is-system-running")
+	cmd.Env = []string{} // or it would report its exit status to the socket
+	state, err := cmd.Output()
+	if len(state) == 0 { // the exit status is 1 for every state but "running"
+		return false, err
+	}
+	return strings.TrimSpace(string(state)) == "stopping", nil
 }
 
 // restartTimeout is more than any node needs to stop and to read its state.
@@ -140,6 +165,8 @@ func (n *Notifier) stateLine(s admin.Status, unanswered error) string {
 	switch {
 	case unanswered != nil:
 		return "the daemon is not responding on its socket"
+	case n.Stopping():
+		return "migrating or shutting down instances"
 	case lost != nil:
 		return lost.Error()
 	case !s.Formed && s.TargetSize > 0:

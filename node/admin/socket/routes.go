@@ -105,6 +105,9 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 			return struct{}{}, d.Recover(r.Context(), in)
 		}),
 		"GET /v1/programs": func(r *http.Request) (any, error) { return d.Programs(r.Context()) },
+		"POST /v1/shutdown": withBody(func(r *http.Request, in admin.ShutdownRequest) (any, error) {
+			return d.ShutDown(r.Context(), in)
+		}),
 		"POST /v1/restart": withBody(func(r *http.Request, in admin.Restart) (any, error) {
 			return struct{}{}, d.Restart(r.Context(), in.Node)
 		}),
@@ -153,6 +156,12 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		"POST /v1/images/{id}/publish": withBody(func(r *http.Request, in admin.ImagePublication) (any, error) {
 			return struct{}{}, d.PublishImage(r.Context(), fsm.ImageID(r.PathValue("id")), in)
 		}),
+		"PUT /v1/images/catalog": withBody(func(r *http.Request, in admin.CatalogRelease) (any, error) {
+			return d.AddCatalogRelease(r.Context(), in)
+		}),
+		"DELETE /v1/images/catalog/{reference}": func(r *http.Request) (any, error) {
+			return struct{}{}, d.RemoveCatalogRelease(r.Context(), r.PathValue("reference"))
+		},
 		"GET /v1/images/aliases": func(r *http.Request) (any, error) { return d.ImageAliases(r.Context()) },
 		"PUT /v1/images/aliases": withBody(func(r *http.Request, in admin.ImageAlias) (any, error) {
 			return d.SetImageAlias(r.Context(), in)

@@ -48,7 +48,7 @@ export function PullImage({ close, done }: { close: () => void; done: () => void
 					<p class="quiet">{images.pullHint}</p>
 					<Choice
 						label={images.system}
-						hint={chosen && (chosen.needs_seed ? images.needsSeed : images.user(chosen.user))}
+						hint={chosen && images.user(chosen.user)}
 						value={reference}
 						set={setReference}
 						options={offered.map((i) => [i.reference, i.image_id ? images.pulled(i.title) : i.title])}

@@ -23,7 +23,6 @@ export const images = {
 	system: 'Operating system',
 	pulled: (title: string) => `${title} (pulled)`,
 	user: (name: string) => `Login user: ${name}`,
-	needsSeed: 'This image ignores key pairs and user data. To log in, attach a NoCloud seed volume.',
 	mirror: 'Mirror URL',
 	mirrorHint: "Optional. The default is the setting images.mirror, or else the publisher's site.",
 	downloading: 'Downloading',
