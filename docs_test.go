@@ -20,7 +20,7 @@ var (
 
 // notSources look like source paths, but are placeholders or belong to a data directory or another project.
 var notSources = []string{
-	"service/type", "shard/disk.json", "shard/obj.0000001.bin",
+	"service/type", "shard/disk.json", "shard/obj.0000001.bin", "vm/kvm",
 	"internal/acctest", "internal/acctest/acctest.go", "internal/conns/config.go",
 	"internal/provider/service_packages_gen.go",
 }

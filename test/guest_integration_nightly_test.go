@@ -28,7 +28,7 @@ import (
 func TestGuestIntegration(t *testing.T) {
 	l := newLab(t, 2, func(o *rig.Options) { o.Zones = 1 })
 	n := l.Nodes[0]
-	launch := l.integratedLaunch(t)
+	launch := l.integratedLaunch(t, guest.Debian(t))
 	l.publish(t, "word", strings.NewReader("seen from inside"))
 	config, err := os.ReadFile("testdata/integration.yaml")
 	must(t, err)
@@ -79,6 +79,20 @@ func TestGuestIntegration(t *testing.T) {
 	l.gone(t, id)
 }
 
+//hive:test guests 10m
+func TestAGuestWithDracutAndWithoutTheEC2DataSource(t *testing.T) {
+	l := newLab(t, 1)
+	n := l.Nodes[0]
+	launch := l.integratedLaunch(t, guest.Seeded(t))
+	awsCLI(t, n, l.k, "ec2", "create-tags", "--resources", *launch.ImageId, "--tags", "Key=hive:seed,Value=cloud-init")
+	id := l.bootCloudInit(t, launch, []byte("#cloud-config\ndisable_root: false\nruncmd: [env >/root/env]\n"))
+	t.Log(l.on(t, id, `set -ex; grep NoCloud /run/cloud-init/result.json; journalctl -b | grep 'Switching root'
+		systemctl show-environment | grep ^AWS_ENDPOINT_URL=; grep ^AWS_ENDPOINT_URL= /etc/environment
+		grep ^AWS_ENDPOINT_URL= /root/env; [ /dev/xvda -ef /dev/vda ]; hostname | grep ^ip-`))
+	awsCLI(t, n, l.k, "ec2", "terminate-instances", "--instance-ids", id)
+	l.gone(t, id)
+}
+
 // TestIntegrationReachesARMAndBIOSGuests checks what the other firmware passes on, in guests without systemd.
 //
 //hive:test guests 6m
@@ -105,7 +119,7 @@ func TestIntegrationReachesARMAndBIOSGuests(t *testing.T) {
 }
 
 // integratedLaunch turns guest integration on, and prepares the launch of a Debian guest whose role can read objects.
-func (l *lab) integratedLaunch(t *testing.T) *ec2.RunInstancesInput {
+func (l *lab) integratedLaunch(t *testing.T, disk string) *ec2.RunInstancesInput {
 	n := l.Nodes[0]
 	_, err := hive(t, "cluster", "settings", "instances.guest-integration=true", "--hive-dir", n.Dir)
 	must(t, err)
@@ -120,7 +134,7 @@ func (l *lab) integratedLaunch(t *testing.T) *ec2.RunInstancesInput {
 	material := cli("ec2 create-key-pair --key-name lab --key-type ed25519 --query KeyMaterial --output text")
 	must(t, os.WriteFile(l.keyFile, []byte(material+"\n"), 0o600))
 	return &ec2.RunInstancesInput{
-		ImageId: aws.String(l.importImage(t, n, guest.Debian(t), "debian", "uefi")), KeyName: aws.String("lab"),
+		ImageId: aws.String(l.importImage(t, n, disk, "debian", "uefi")), KeyName: aws.String("lab"),
 		InstanceType: types.InstanceTypeT2Small, MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
 		IamInstanceProfile: &types.IamInstanceProfileSpecification{Name: aws.String("guest")},
 		BlockDeviceMappings: []types.BlockDeviceMapping{

@@ -37,7 +37,7 @@ type pullLab struct {
 
 func TestImagesArePulled(t *testing.T) {
 	t.Parallel()
-	c := form(t, 1)
+	c := newLab(t, 1).Cluster
 	l := &pullLab{node: c.Nodes[0], dir: t.TempDir()}
 	config := func(k key) aws.Config {
 		return aws.Config{
@@ -58,6 +58,7 @@ func TestImagesArePulled(t *testing.T) {
 	t.Run("ImportPublishes", func(t *testing.T) { l.importPublishes(t, k) })
 	t.Run("PublisherIdentity", l.publisherIdentity)
 	t.Run("ResumeAfterACrash", l.resumeAfterACrash)
+	t.Run("AnAddedReleaseWithALargeDisk", l.addedRelease)
 }
 
 func (l *pullLab) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -251,4 +252,45 @@ func (l *pullLab) fixedIDs(t *testing.T, importArgs []string, existing, raw stri
 		_, err = l.operator.DeregisterImage(t.Context(), &ec2.DeregisterImageInput{ImageId: &id})
 		must(t, err)
 	}
+}
+
+// addedRelease pulls a later Amazon Linux, and launches it as a configuration for AWS would.
+func (l *pullLab) addedRelease(t *testing.T) {
+	dir := l.dir + "/cdn.amazonlinux.com/al2027/os-images/latest/kvm"
+	must(t, os.MkdirAll(dir, 0o700))
+	writeFile(t, dir+"/raw", emptyDisk())
+	sh(t, dir, `truncate -s 25G raw && qemu-img convert -f raw -O qcow2 raw al2027-kvm-1-kernel-6.1-x86_64.xfs.gpt.qcow2 &&
+		sha256sum al* >SHA256SUMS`)
+	pull := []string{"image", "pull", "amazonlinux:2027", "--arch", "x86_64", "--hive-dir", l.node.Dir}
+	must(t, second(hive(t, "image", "catalog", "add", "amazonlinux:2027", "--hive-dir", l.node.Dir)))
+	image := onlyID(t, pull...)
+	l.wantParameter(t, "ami-amazon-linux-latest/al2027-ami-kernel-default-x86_64", image)
+	must(t, second(hive(t, "image", "catalog", "remove", "amazonlinux:2027", "--hive-dir", l.node.Dir)))
+	out, err := hive(t, pull...)
+	refused(t, out, err, "hive image catalog add")
+
+	launched, err := l.tenant.RunInstances(t.Context(), &ec2.RunInstancesInput{
+		ImageId: &image, InstanceType: "t2.nano", MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
+		BlockDeviceMappings: []ec2types.BlockDeviceMapping{
+			{DeviceName: new("/dev/xvda"), Ebs: &ec2types.EbsBlockDevice{VolumeSize: aws.Int32(8)}},
+		},
+	})
+	must(t, err)
+	id := *launched.Instances[0].InstanceId
+	running := ec2.NewInstanceRunningWaiter(l.tenant, quickly[ec2.InstanceRunningWaiterOptions])
+	must(t, running.Wait(t.Context(), one(id), bootPatience))
+	sh(t, filepath.Join(l.node.Dir, "vm", id), "xorriso -indev seed.iso -osirrox on -concat append - /meta-data | grep "+id)
+	for _, sizes := range [][2]int32{{8, 20}, {20, 30}, {30, 25}} {
+		found, err := l.tenant.DescribeVolumes(t.Context(), &ec2.DescribeVolumesInput{})
+		must(t, err)
+		root := found.Volumes[0]
+		_, err = l.tenant.ModifyVolume(t.Context(), &ec2.ModifyVolumeInput{VolumeId: root.VolumeId, Size: &sizes[1]})
+		if *root.Size != sizes[0] || (err == nil) != (sizes[1] > sizes[0]) {
+			t.Errorf("the root volume has %d GiB, want %d; a change to %d: %v", *root.Size, sizes[0], sizes[1], err)
+		}
+	}
+	_, err = l.tenant.TerminateInstances(t.Context(), &ec2.TerminateInstancesInput{InstanceIds: []string{id}})
+	must(t, err)
+	terminated := ec2.NewInstanceTerminatedWaiter(l.tenant, quickly[ec2.InstanceTerminatedWaiterOptions])
+	must(t, terminated.Wait(t.Context(), one(id), bootPatience))
 }

@@ -86,7 +86,7 @@ func newKubernetes(t *testing.T, l *lab, api string) *kubernetes {
 }
 
 func (k *kubernetes) launchWorker(t *testing.T) types.Instance {
-	launch := k.integratedLaunch(t)
+	launch := k.integratedLaunch(t, "debian")
 	launch.TagSpecifications = []types.TagSpecification{{
 		ResourceType: types.ResourceTypeInstance,
 		Tags:         []types.Tag{{Key: aws.String("kubernetes.io/cluster/lab"), Value: aws.String("owned")}},

@@ -47,7 +47,8 @@ func TestThePackageRunsANodeUnderSystemd(t *testing.T) {
 		t.Errorf("the start is complete before the cluster has formed: %s", state)
 	}
 	machines[1].run("hive setup --detach --join 'hive admin join" + join + "' --node node2 --bind " + ips[1])
-	machines[2].run("hive setup --join 'hive admin join" + join + "' --node node3 --bind " + ips[2])
+	machines[2].run("hive admin join" + strings.Replace(join, "NAME", "node3", 1) + " --bind " + ips[2]) // as printed
+	machines[2].run("systemctl is-enabled hive")
 	for _, m := range machines {
 		m.serves()
 	}

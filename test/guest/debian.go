@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -18,6 +19,12 @@ func debianPackages(ctx context.Context, apt packager) ([]string, error) {
 	return []string{kernel, "initramfs-tools", "systemd-sysv", "udev", "dbus", "kmod", "procps", "sudo", "curl", "ca-certificates",
 		"cloud-init", "cloud-guest-utils", "fdisk", "e2fsprogs", "openssh-server",
 		"iproute2", "iputils-ping", "ifupdown", "isc-dhcp-client", "netbase"}, err
+}
+
+func seededPackages(ctx context.Context, apt packager) ([]string, error) {
+	names, err := debianPackages(ctx, apt)
+	names[slices.Index(names, "initramfs-tools")] = "dracut"
+	return names, err
 }
 
 // ubuntuComponents have the packages of the images in Ubuntu.
@@ -44,10 +51,26 @@ func suite() (name, components string, err error) {
 }
 
 func buildDebian(ctx context.Context, w *workshop, out string) error {
+	names, err := debianPackages(ctx, w.apt)
+	if err != nil {
+		return err
+	}
+	return w.buildSystem(ctx, out, names, "90-hive.cfg")
+}
+
+func buildSeeded(ctx context.Context, w *workshop, out string) error {
+	names, err := seededPackages(ctx, w.apt)
+	if err != nil {
+		return err
+	}
+	return w.buildSystem(ctx, out, names, "90-seeded.cfg")
+}
+
+func (w *workshop) buildSystem(ctx context.Context, out string, names []string, cloudConfig string) error {
 	if os.Geteuid() != 0 {
 		return ErrRoot
 	}
-	if err := w.bootstrap(ctx); err != nil {
+	if err := w.bootstrap(ctx, names, cloudConfig); err != nil {
 		return err
 	}
 	if err := w.unpack(ctx, w.apt.bootPackages()); err != nil {
@@ -71,16 +94,12 @@ func buildDebian(ctx context.Context, w *workshop, out string) error {
 }
 
 // bootstrap installs the system into the directory root.
-func (w *workshop) bootstrap(ctx context.Context) error {
-	names, err := debianPackages(ctx, w.apt)
-	if err != nil {
-		return err
-	}
+func (w *workshop) bootstrap(ctx context.Context, names []string, cloudConfig string) error {
 	codename, components, err := suite()
 	if err != nil {
 		return err
 	}
-	for _, name := range []string{"90-hive.cfg", "initramfs.conf", "initramfs.modules", "fstab", "setup.sh"} {
+	for _, name := range []string{cloudConfig, "initramfs.conf", "initramfs.modules", "fstab", "setup.sh"} {
 		if err := w.place(name, "debian/"+name, 0o755); err != nil {
 			return err
 		}
@@ -92,7 +111,7 @@ func (w *workshop) bootstrap(ctx context.Context) error {
 		"--essential-hook=mkdir -p $1/etc/initramfs-tools/conf.d $1/etc/cloud/cloud.cfg.d",
 		"--essential-hook=upload "+w.path("initramfs.conf")+" /etc/initramfs-tools/conf.d/hive",
 		"--customize-hook=upload "+w.path("initramfs.modules")+" /etc/initramfs-tools/modules",
-		"--customize-hook=upload "+w.path("90-hive.cfg")+" /etc/cloud/cloud.cfg.d/90-hive.cfg",
+		"--customize-hook=upload "+w.path(cloudConfig)+" /etc/cloud/cloud.cfg.d/99-hive.cfg",
 		"--customize-hook=upload "+w.path("fstab")+" /etc/fstab",
 		"--customize-hook=sh "+w.path("setup.sh")+` "$1"`,
 		codename, w.path("root"))

@@ -28,12 +28,13 @@ const (
 	SignedImage  = "signed-tiny"
 	HostImage    = "host-tiny"
 	DebianImage  = "debian"
+	SeededImage  = "seeded-debian"
 
 	InstallerImage = "installer" // an ISO; the others are qcow2 files
 )
 
 // ErrImage means that no image has the name.
-var ErrImage = errors.New("no such image: tiny, arm64-tiny, signed-tiny, host-tiny, installer or debian")
+var ErrImage = errors.New("no such image: tiny, arm64-tiny, signed-tiny, host-tiny, installer, debian or seeded-debian")
 
 // recipe has all files from which an image is built. A change in them results in a new image.
 //
@@ -61,6 +62,8 @@ func images(name string) (image, error) {
 		return image{generic(), tinyPackages, buildInstaller}, nil
 	case DebianImage:
 		return image{amd64(), debianPackages, buildDebian}, nil
+	case SeededImage:
+		return image{amd64(), seededPackages, buildSeeded}, nil
 	}
 	return image{}, fmt.Errorf("%q: %w", name, ErrImage)
 }
@@ -81,6 +84,10 @@ func Host(t testing.TB) string { return file(t, HostImage) }
 // Debian returns the qcow2 file of the image with systemd and cloud-init. Its user is debian or ubuntu, as
 // cloud-init's default is.
 func Debian(t testing.TB) string { return file(t, DebianImage) }
+
+// Seeded is Debian with two traits of Amazon Linux's KVM image: its initrd runs systemd, and its cloud-init lacks the
+// data source for EC2.
+func Seeded(t testing.TB) string { return file(t, SeededImage) }
 
 func file(t testing.TB, name string) string {
 	t.Helper()

@@ -29,7 +29,7 @@ func TestWhatNobodyUsesLeavesTheCache(t *testing.T) {
 }
 
 func TestAnImageThatIsNoneIsRefused(t *testing.T) {
-	if _, err := Image(t.Context(), "windows", t.TempDir(), os.Stderr); err == nil || !strings.Contains(err.Error(), "or debian") {
+	if _, err := Image(t.Context(), "windows", t.TempDir(), os.Stderr); err == nil || !strings.Contains(err.Error(), "no such image: tiny,") {
 		t.Error(err)
 	}
 }

@@ -32,6 +32,7 @@ var groups = []group{
 	{"example", tierCI, "the Terraform example", true, []string{"system", "opentofu"}},
 	{"cluster", tierLong, "index splits, recovery, large clusters and older releases", true, []string{"system"}},
 	{"guests", tierLong, "stock guests, other architectures, failover and Kubernetes", true, []string{"system", "guest-debian"}},
+	{"hosts", tierLong, "the package on an emulated host with KVM, systemd and reboots", true, []string{"hosts"}},
 	{"network", tierLong, "load balancers and Open vSwitch", true, []string{"system"}},
 	{"databases", tierLong, "RDS and PostgreSQL through lost nodes", true, []string{"system", "guest-debian"}},
 	{"clients", tierLong, "Terraform, Packer, MinIO, Dex, Celery and other programs", true, []string{"system"}},

@@ -72,6 +72,14 @@ case $target in
     need 'command -v qemu-aarch64-static' qemu-user-static # the program for arm64
     need 'command -v rpm' rpm
     ;;
+  hosts)
+    guests
+    need 'command -v mmdebstrap' mmdebstrap
+    need 'ls /usr/share/keyrings/debian-archive-keyring.gpg' debian-archive-keyring
+    need 'command -v faketime' faketime
+    need 'command -v node && command -v npm' nodejs npm # the package has the web console
+    test/scripts/conda.sh awscli 'awscli>=2.34'
+    ;;
   kubernetes)
     need 'command -v jq' jq
     test/scripts/conda.sh kubernetes kubernetes-server=1.34 kubernetes-client=1.34 etcd

@@ -2,7 +2,13 @@
 # mmdebstrap runs this script after installing the packages. $1 is the new system's root.
 set -eu
 root=$1
-chroot "$root" update-initramfs -u -k all
+if [ -x "$root/usr/bin/dracut" ]; then
+  release=$(ls "$root/lib/modules")
+  chroot "$root" dracut --force --no-hostonly --add systemd --drivers 'virtio_pci virtio_blk' \
+    "/boot/initrd.img-$release" "$release"
+else
+  chroot "$root" update-initramfs -u -k all
+fi
 echo localhost >"$root/etc/hostname"
 : >"$root/etc/machine-id"
 rm -f "$root"/etc/ssh/ssh_host_* # cloud-init makes those of the instance

@@ -16,7 +16,7 @@ import (
 func main() {
 	out := flag.String("out", "", "directory to keep images in, in place of $HIVE_GUEST_CACHE or .tools/guest")
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "usage: mkguest [-out DIR] tiny|arm64-tiny|signed-tiny|host-tiny|debian")
+		fmt.Fprintln(os.Stderr, "usage: mkguest [-out DIR] tiny|arm64-tiny|signed-tiny|host-tiny|debian|seeded-debian")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
