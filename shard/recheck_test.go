@@ -1,6 +1,13 @@
 package shard
 
-import "testing"
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"hive/internal/bubble"
+)
 
 func TestOnlyABlobWithEnoughShardsStopsBeingLost(t *testing.T) {
 	r := newRig(t, 3)
@@ -19,4 +26,19 @@ func TestOnlyABlobWithEnoughShardsStopsBeingLost(t *testing.T) {
 	if lost := s.repair.someLost(2); len(lost) != 1 || lost[0].ID != gone.ID || s.Health().Unmendable != 1 {
 		t.Errorf("lost: %v", lost)
 	}
+}
+
+func TestTheWaitForAnotherRepairEndsWithItsContext(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newRig(t, 3).stores["n-a"]
+		if !s.repair.mending.TryAcquire(1) || !s.repair.walking.TryAcquire(1) {
+			t.Fatal("a repair is running")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		s.mendQueued(ctx)
+		if err := s.Repair(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Repair returned %v", err)
+		}
+	})
 }

@@ -9,13 +9,16 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"hive/fsm"
 )
 
 // repairs records which shards are known to be missing or rotten, on this node and on others.
 type repairs struct {
-	mending sync.Mutex // held while queued shards are mended
-	walking sync.Mutex // held by Repair: a second call finds what the first one has mended
+	// Holders of these two wait for other nodes. Unlike with a mutex, the wait for them ends with its context.
+	mending *semaphore.Weighted // held while queued shards are mended
+	walking *semaphore.Weighted // held by Repair: a second call finds what the first one has mended
 
 	due chan struct{} // has a token when a full repair is due
 
@@ -35,6 +38,7 @@ const maxQueued = 100_000
 func (r *repairs) init() {
 	r.own, r.tell, r.rot = map[ID]Ref{}, map[fsm.NodeID]map[ID]Ref{}, map[slot]struct{}{}
 	r.lost = map[ID]Ref{}
+	r.mending, r.walking = semaphore.NewWeighted(1), semaphore.NewWeighted(1)
 	r.wake, r.due = make(chan struct{}, 1), make(chan struct{}, 1)
 }
 
@@ -215,8 +219,10 @@ func (s *Store) keyOf(ctx context.Context, ref Ref, p places) (keyHash, error) {
 // because too few shards are left, are counted by Health. Repair can be interrupted and started again: it skips
 // complete shards.
 func (s *Store) Repair(ctx context.Context) error {
-	s.repair.walking.Lock()
-	defer s.repair.walking.Unlock()
+	if err := s.repair.walking.Acquire(ctx, 1); err != nil {
+		return fmt.Errorf("repair: %w", err)
+	}
+	defer s.repair.walking.Release(1)
 	w := s.local.wounds()
 	if s.cfg.Live != nil {
 		if err := s.repairAll(ctx); err != nil {
@@ -300,8 +306,10 @@ func (s *Store) Damage() []Damage {
 
 // mendQueued mends the shards that reads have reported, and tells other nodes which of theirs to check.
 func (s *Store) mendQueued(ctx context.Context) {
-	s.repair.mending.Lock()
-	defer s.repair.mending.Unlock()
+	if s.repair.mending.Acquire(ctx, 1) != nil {
+		return // the queues keep their entries
+	}
+	defer s.repair.mending.Release(1)
 	s.identifyRotten()
 	own, tell := s.repair.take()
 	for _, ref := range own {
