@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
+	"hive/test/guest"
 	"hive/test/rig"
 )
 
@@ -86,7 +87,7 @@ func newKubernetes(t *testing.T, l *lab, api string) *kubernetes {
 }
 
 func (k *kubernetes) launchWorker(t *testing.T) types.Instance {
-	launch := k.integratedLaunch(t, "debian")
+	launch := k.integratedLaunch(t, guest.Debian(t))
 	launch.TagSpecifications = []types.TagSpecification{{
 		ResourceType: types.ResourceTypeInstance,
 		Tags:         []types.Tag{{Key: aws.String("kubernetes.io/cluster/lab"), Value: aws.String("owned")}},

@@ -24,9 +24,9 @@ bridged=$(describe "$(launch "$image" t2.nano --subnet-id "$subnet")" PrivateIpA
 # The switch has the VLAN's only other address, from which it relays SSH.
 on_host "ip -n switch link add link switch name vlan up type vlan id 40
   ip -n switch address add 172.31.240.1/24 dev vlan
-  ip -n switch address add 192.0.2.40/24 dev switch
+  ip -n switch address add 192.0.2.60/24 dev switch
   systemd-run ip netns exec switch socat tcp-listen:22,fork tcp:$bridged:22"
-first=192.0.2.40
+first=192.0.2.60
 await on $first true
 expect 'the SSH client' '172.31.240.1 *' "$(on $first 'echo $SSH_CONNECTION')"
 
