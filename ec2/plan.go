@@ -155,6 +155,9 @@ func (s *Service) placementError(v *fsm.View, l *launch, want scheduler.Request)
 
 // imageToRun is the image of a launch, whose type it fixes.
 func imageToRun(v *fsm.View, l *launch) (fsm.Image, error) {
+	if l.saved != nil {
+		return l.saved.image(), l.checkCPU()
+	}
 	image, err := base.VisibleImage(v, base.Account(l.caller), fsm.ImageID(l.image))
 	if err != nil {
 		return image, err

@@ -75,6 +75,7 @@ type launch struct {
 	keys       *keyUser
 	profile    *types.IamInstanceProfileSpecification
 
+	saved       *SavedInstance // set for a restore from a backup
 	hibernation bool
 	spot        *fsm.SpotRequest // what the request of each instance is like; nil for On-Demand Instances
 	// amend, if set, completes the planned command and returns the ids that the launch answers with.

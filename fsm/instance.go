@@ -272,6 +272,8 @@ type LaunchInstances struct {
 	// SpotRequests and Fleet are the requests that the launch fulfills, as they are afterwards. Rev is as in Existing.
 	SpotRequests []SpotRequest `cbor:"9,keyasint,omitempty"`
 	Fleet        *Fleet        `cbor:"10,keyasint,omitempty"`
+	// Restored is set if the only instance comes from a backup. Its image need not exist.
+	Restored *FirmwareState `cbor:"11,keyasint,omitempty"`
 }
 
 // Check refuses a full node (ErrLimit with the node's id), an address, id or client token that is taken (ErrConflict),
@@ -307,7 +309,7 @@ func (c *LaunchInstances) Check(v *View) error {
 			return RefuseID(ErrConflict, i.ID)
 		}
 		seen[string(i.ID)] = true
-		if !Images.Has(v, i.Image) {
+		if c.Restored == nil && !Images.Has(v, i.Image) {
 			return RefuseID(ErrNotFound, i.Image)
 		}
 		if !Members.Has(v, i.Node) {
@@ -345,6 +347,7 @@ func (c *LaunchInstances) Record(w *Writer) {
 		Instances.Put(w, i.ID, i)
 		use(w, i, 1)
 		giveFirstVariables(w, i)
+		c.Restored.put(w, i.ID)
 	}
 	for _, n := range c.Interfaces {
 		Interfaces.Put(w, n.ID, n)

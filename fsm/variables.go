@@ -18,3 +18,18 @@ func giveFirstVariables(w *Writer, i Instance) {
 		VariablesOf.Put(w, i.ID, UEFIVariables{First: image.Variables})
 	}
 }
+
+// FirmwareState is what an instance has stored outside its volumes.
+type FirmwareState struct {
+	Variables *UEFIVariables `cbor:"1,keyasint,omitempty"`
+	TPM       *TPM           `cbor:"2,keyasint,omitempty"`
+}
+
+func (s *FirmwareState) put(w *Writer, id InstanceID) {
+	if s != nil && s.Variables != nil {
+		VariablesOf.Put(w, id, *s.Variables)
+	}
+	if s != nil && s.TPM != nil {
+		TPMs.Put(w, id, *s.TPM)
+	}
+}

@@ -45,8 +45,8 @@ func (s savedState) Propose(_ context.Context, cmd fsm.Command) error {
 	return s.Replay([]fsm.Entry{{Index: s.Applied() + 1, Data: must(fsm.EncodeCommand(cmd))}})
 }
 
-// splitUntil returns a backup as it would have been in the second round of a split, after a step.
-func splitUntil(t *testing.T, b *archive.Opened, at fsm.ObjectID, step index.Step) *archive.Opened {
+// splitUntil writes a backup as it would have been in the second round of a split, after a step.
+func splitUntil(t *testing.T, b *archive.Opened, at fsm.ObjectID, step index.Step) (string, archive.Key) {
 	control, source := loadState(t, b, b.Parts[0]), loadState(t, b, b.Parts[1])
 	x := indextest.New(t, control, source)
 	id := x.BeginSplit(at)
@@ -66,7 +66,8 @@ func splitUntil(t *testing.T, b *archive.Opened, at fsm.ObjectID, step index.Ste
 			Dump: func(w io.Writer) error { return archive.Dump(t.Context(), w, state) },
 		})
 	}
-	return openBackup(t, dir, must(archive.Create(t.Context(), archive.Directory(dir), o)).Name, key)
+	must(archive.Create(t.Context(), archive.Directory(dir), o))
+	return dir, key
 }
 
 func wantListed(t *testing.T, client *s3.Client, bucket string, want ...string) {
@@ -101,7 +102,10 @@ func TestASplitResumesInARestoredCluster(t *testing.T) {
 
 	for name, step := range map[string]index.Step{"released": index.Released, "adopted": index.Adopted} {
 		t.Run(name, func(t *testing.T) {
-			b := splitUntil(t, whole, fsm.NewObjectID("split", "k3"), step)
+			dir, key := splitUntil(t, whole, fsm.NewObjectID("split", "k3"), step)
+			source := admin.BackupSource{From: &admin.BackupPlace{Directory: dir}, Key: key.Secret()}
+			wantBrowsed(t, old.Nodes[0], source, "split", numbered("split/k", 10)...)
+			b := openBackup(t, dir, archive.Latest, key)
 			if content, err := b.Verify(t.Context(), func(archive.Part) {}); err != nil || content.Objects != len(keys) {
 				t.Errorf("verified %+v, %v", content, err)
 			}
@@ -119,5 +123,14 @@ func TestASplitResumesInARestoredCluster(t *testing.T) {
 			fill(t, restored.Nodes[0], whole)
 			readAll(t, client, "split", keys...)
 		})
+	}
+}
+
+func wantBrowsed(t *testing.T, n *testcluster.Node, from admin.BackupSource, path string, want ...string) {
+	t.Helper()
+	var page admin.BackupContent
+	err := n.Admin.Do(t.Context(), "POST", "/v1/backup/browse", admin.BrowseRequest{Source: from, Path: path}, &page)
+	if err != nil || !slices.EqualFunc(page.Resources, want, func(x admin.SavedResource, id string) bool { return x.ID == id }) {
+		t.Errorf("browsed %v, %v; want %v", page.Resources, err, want)
 	}
 }

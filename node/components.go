@@ -8,6 +8,7 @@ import (
 	"hive/internal/supervise"
 	"hive/internal/trace"
 	"hive/node/backup"
+	"hive/node/backup/restore"
 	"hive/node/certs"
 	"hive/node/cluster"
 	"hive/node/disks"
@@ -68,6 +69,10 @@ func (d *daemon) newDataComponents() {
 		Era:     d.cfg.Era, Barrier: &d.barrier,
 		Store: store, Volumes: &d.guests.volumes, Alive: d.alive, Client: client, Sealer: d.box,
 		Clock: d.clock, ClockSpread: d.timesync.Spread, Log: d.log,
+	})
+	d.restores = restore.New(restore.Config{
+		Region: d.cfg.Region, Dir: d.dir.Path("restores"), Control: retrying{d.control, d.Node}, Open: d.backups.OpenStore,
+		Sealer: d.box, Clock: d.clock.Now,
 	})
 	d.space, d.ledger = d.newSpaceGuard(), d.newLedger()
 	d.disks = disks.New(disks.Config{Node: self, Dir: d.dir, Store: store, Log: d.log})

@@ -26,7 +26,7 @@ func (d *daemon) newOperators() *operator.Service {
 		Control:     retrying{d.control, d.Node}, Groups: d.operatorGroups, Router: d.router, Placer: d.placer,
 		Registry: d.registry, Sealer: d.box, CA: d.identity.CA, Keys: d.keys, KeyRing: d.rotator,
 		Nodes: peers{d}, Self: self{d}, Instruments: instruments{d},
-		Blobs: d.shards, VolumeLogs: d.logs.Status, Backups: d.backups, Recovery: d.recovery,
+		Blobs: d.shards, VolumeLogs: d.logs.Status, Backups: d.backups, Restores: d.restores, Recovery: d.recovery,
 		Dial: d.guests.tunnels.DialPort, Move: d.moveInstance, LacksBaseline: d.lacksBaseline, Trace: d.traceWithHosts,
 		Download: download.Bytes,
 		Trail:    d.trail, Providers: d.who.users, Tenants: d.tenants, Events: d.events.credentials,

@@ -22,6 +22,7 @@ import (
 	"hive/internal/trace"
 	"hive/node/acme"
 	"hive/node/backup"
+	"hive/node/backup/restore"
 	"hive/node/certs"
 	"hive/node/cluster"
 	"hive/node/console"
@@ -171,6 +172,7 @@ type daemon struct {
 	restarter *upgrade.Restarter
 	barrier   backup.Barrier
 	backups   *backup.Manager
+	restores  *restore.Manager
 	disks     *disks.Manager
 	placer    *indexplacer.Placer
 	drainer   *drain.Drainer

@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"hive/awsd"
+	"hive/awsd/protocol"
 	"hive/ebs"
 	"hive/ec2"
 	"hive/fsm"
 	"hive/internal/vfs"
+	"hive/node/backup/restore"
 	"hive/node/cluster"
 	"hive/node/nodedir"
 	"hive/node/placement"
@@ -210,4 +212,15 @@ func (n *Node) openMessages(store *shard.Store) *messages.Store {
 		Router: n.router, Blobs: serviceBlobs{store}, Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 		Room: n.space.Backlog, Charge: n.ledger.Charge,
 	})
+}
+
+// runRestores returns the worker that restores resources from backups.
+func (d *daemon) runRestores(s *serviceSet) func(context.Context) error {
+	return func(ctx context.Context) error {
+		handlers := map[string]protocol.Handlers{}
+		for _, x := range s.registered {
+			handlers[x.API.Service.Name] = d.space.Protect(x)
+		}
+		return d.restores.Run(ctx, restore.Services{Handlers: handlers, EC2: s.compute, S3: s.objects, Volumes: s.volumes})
+	}
 }

@@ -185,6 +185,16 @@ func (s *rdsSite) restore() {
 	s.await("for name in copy earlier; do field $name LatestRestorableTime; done | grep -c T", "2")
 }
 
+// restoreDeleted deletes the database with its automated backups, and restores only it from the cluster's backup.
+func (s *rdsSite) restoreDeleted(keyFile string) {
+	s.run("aws rds delete-db-instance --db-instance-identifier shop --skip-final-snapshot")
+	s.await("aws rds describe-db-instances", "")
+	s.hive(s.lab.Nodes[0], "backup", "restore-resource", "database", "shop", "--from", s.dir+"/backups", "--key", keyFile)
+	s.await("status shop", "available")
+	s.want(`login shop "$(password shop)"; sql shop 'SELECT count(*) FROM saved'`, "1000")
+	s.want("aws rds describe-db-snapshots --query 'DBSnapshots[].DBSnapshotIdentifier'", "before")
+}
+
 // restoreCluster replaces the cluster by one from its backup, in which the database has its rows and continues its backups.
 func (s *rdsSite) restoreCluster() {
 	original := s.lab.Nodes[0]
@@ -193,6 +203,7 @@ func (s *rdsSite) restoreCluster() {
 		sql shop "CREATE TABLE saved AS SELECT generate_series(1, 1000)"`)
 	keyFile := s.write("backup.key", s.hive(original, "backup", "key"))
 	s.hive(original, "backup", "create", "--data", "--to", s.dir+"/backups")
+	s.restoreDeleted(keyFile)
 	s.hive(original, "cluster", "settings", "endpoint.address=")
 	s.deleteAccounts()
 

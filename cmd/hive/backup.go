@@ -18,7 +18,7 @@ func backupCommand() *cli.Command {
 		Name: "backup", Category: categoryCluster, Usage: "back up and restore the cluster",
 		Subcommands: []*cli.Command{
 			backupKeyCommand(), backupScheduleCommand(), backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupFillCommand(),
-			backupPromoteCommand(),
+			backupPromoteCommand(), backupBrowseCommand(), backupRestoreResourceCommand(),
 		},
 	}
 }

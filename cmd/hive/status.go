@@ -81,6 +81,9 @@ func showStatus(w io.Writer, a statusAnswer) {
 	if b := a.Backup; b != nil {
 		fmt.Fprintf(w, "Backups: every %s to %s, %s\n", time.Duration(b.Every)*time.Second, b.To, scopeText(b.Data))
 	}
+	if a.NoBackup {
+		fmt.Fprintln(w, "Warning: the cluster has data, but no scheduled backup of it. See `hive backup schedule --help`.")
+	}
 	if a.UntestedKey {
 		fmt.Fprintln(w, "Warning: the current backup key has not opened a backup yet. "+
 			"After the next backup, run `hive backup verify --key FILE` on a node.")

@@ -3,8 +3,10 @@ package words
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // Plural returns a number with its noun: "1 node", "2 nodes".
@@ -47,4 +49,12 @@ func Size(n int64) string {
 		return fmt.Sprintf("%d bytes", n)
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", unit), ".0") + " " + names[i]
+}
+
+// Printable quotes a user's text if it has characters that a terminal would act on or hide.
+func Printable(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsGraphic(r) || r == unicode.ReplacementChar }) {
+		return strconv.Quote(text)
+	}
+	return text
 }

@@ -40,6 +40,9 @@ type Status struct {
 	UntestedKey bool      `json:"backup_key_untested,omitempty"`
 	Restored    *Restored `json:"restored,omitempty"`
 
+	// NoBackup is set if the cluster has data, but its schedule has no backup yet, or saves only metadata.
+	NoBackup bool `json:"no_backup,omitempty"`
+
 	// Certificates is empty while the state is unavailable.
 	Certificates Certificates `json:"certificates,omitzero"`
 	// Backlogs has the notification targets that do not take their messages, or have not taken some, by name.

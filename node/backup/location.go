@@ -40,7 +40,7 @@ func (m *Manager) openLocation(ctx context.Context, plan fsm.BackupPlan) (archiv
 func (m *Manager) claimLocation(
 	ctx context.Context, place fsm.BackupPlace, who archive.Claimant,
 ) (archive.Store, error) {
-	store, err := m.backupStore(place)
+	store, err := m.OpenStore(place)
 	if err != nil {
 		return nil, err
 	}
@@ -72,8 +72,8 @@ func (m *Manager) checkDirectory(ctx context.Context, plan fsm.BackupPlan) (usab
 	return !refused, err // the next backup reports other failures
 }
 
-// backupStore returns the store at a location.
-func (m *Manager) backupStore(p fsm.BackupPlace) (archive.Store, error) {
+// OpenStore returns the store at a location, without claiming it.
+func (m *Manager) OpenStore(p fsm.BackupPlace) (archive.Store, error) {
 	secret := []byte(nil)
 	if p.Bucket != "" {
 		var err error
@@ -97,7 +97,7 @@ func (m *Manager) ServeFiles(w http.ResponseWriter, r *http.Request) {
 	}
 	var from archive.Store
 	if err == nil {
-		from, err = m.backupStore(plan.To)
+		from, err = m.OpenStore(plan.To)
 	}
 	if err != nil {
 		httpjson.Error(w, m.cfg.Log, http.StatusConflict, err)

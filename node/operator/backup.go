@@ -222,3 +222,7 @@ func shownPlace(p fsm.BackupPlace) string {
 	}
 	return "s3://" + p.Bucket + "/" + p.Prefix
 }
+
+func hasData(v *fsm.View) bool {
+	return fsm.Buckets.Count(v)+fsm.Volumes.Count(v)+fsm.Snapshots.Count(v) > 0
+}

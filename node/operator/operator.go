@@ -145,6 +145,7 @@ type Config struct {
 	// VolumeLogs counts the volumes whose logs are not where they should be; nil if there are none. The function may be nil.
 	VolumeLogs func(v *fsm.View) *admin.VolumeLogs
 	Backups    Backups
+	Restores   Restores
 	Recovery   Recovery
 	KeyRing    KeyRing
 

@@ -38,7 +38,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	out.Certificates = known.certs
 	out.Backlogs, out.Untold, out.VolumeLogs = known.backlogs, known.untold, known.logs
 	out.Backup, out.Rotating, out.Restored = known.backup, known.rotating, known.restored
-	out.UntestedKey = known.untestedKey
+	out.UntestedKey, out.NoBackup = known.untestedKey, known.noBackup
 	for _, m := range known.members {
 		out.Members = append(out.Members, o.memberStatus(m, servers))
 	}
@@ -98,6 +98,7 @@ type knownState struct {
 	logs        *admin.VolumeLogs
 	backup      *admin.BackupPlan
 	untestedKey bool
+	noBackup    bool
 	certs       admin.Certificates
 
 	restored *admin.Restored
@@ -127,6 +128,7 @@ func (s *Service) readState() (out knownState) {
 			told := toldPlan(plan)
 			out.backup = &told
 		}
+		out.noBackup = hasData(v) && (plan.Last == "" || !plan.Data)
 		for kind, r := range fsm.KeyRotations.Scan(v, "") {
 			if r.Running() {
 				out.rotating = append(out.rotating, kind)

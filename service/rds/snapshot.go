@@ -145,6 +145,9 @@ func (s *Service) tendSnapshot(ctx context.Context, x *rdsfsm.DBSnapshot) error 
 				taken = append(taken, snapshot)
 			}
 		}
+		if snapshot, ok := fsm.Snapshots.Get(v, x.Snapshot); ok && x.Volume == "" { // restored from a cluster backup
+			taken = append(taken, snapshot)
+		}
 		volume, _ := fsm.Volumes.Get(v, x.Volume)
 		db, _ := rdsfsm.DBInstanceByID(v, x.Source.ID)
 		waits = x.Final && volume.Attachment != nil && (db.Status == stopping || db.Status == deleting) ||

@@ -233,6 +233,16 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		"POST /v1/backup/promote": func(r *http.Request) (any, error) {
 			return d.PromoteRestored(r.Context())
 		},
+		"POST /v1/backup/browse": withBody(func(r *http.Request, in admin.BrowseRequest) (any, error) {
+			return d.BrowseBackup(r.Context(), in)
+		}),
+		"GET /v1/backup/restores": func(*http.Request) (any, error) { return d.RestoreJobs(), nil },
+		"POST /v1/backup/restores": withBody(func(r *http.Request, in admin.RestoreRequest) (any, error) {
+			return d.StartRestore(r.Context(), in)
+		}),
+		"DELETE /v1/backup/restores/{id}": func(r *http.Request) (any, error) {
+			return struct{}{}, d.CancelRestore(r.PathValue("id"))
+		},
 		"POST /v1/backup/tested": withBody(func(r *http.Request, in admin.BackupRecipient) (any, error) {
 			return in, d.BackupKeyTested(r.Context(), in.Recipient)
 		}),

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -135,7 +136,7 @@ func (k *blobCheck) begin(ref fsm.BlobRef, of string) bool {
 	}
 	k.work.Go(func() {
 		defer func() { <-k.free }()
-		bad, err := k.o.checkBlob(k.ctx, ref)
+		bad, err := k.o.CheckBlob(k.ctx, ref, nil)
 		if err != nil {
 			k.cancel(err)
 			return
@@ -163,8 +164,9 @@ func (k *blobCheck) count(ref fsm.BlobRef, of, bad string) {
 // blobTries is how often a blob is read whose reading ends early, before it counts as unreadable.
 const blobTries = 3
 
-// checkBlob reads a blob to its end. bad says what is wrong with it. An error means that the place does not answer.
-func (o *Opened) checkBlob(ctx context.Context, ref fsm.BlobRef) (bad string, err error) {
+// CheckBlob reads a blob to its end, and copies its content to keep unless that is nil. bad says what is wrong with the
+// blob. An error means that the location does not respond, or that keep has failed.
+func (o *Opened) CheckBlob(ctx context.Context, ref fsm.BlobRef, keep io.WriterAt) (bad string, err error) {
 	for try := 1; ; try++ {
 		r, err := o.from.Get(ctx, blobFile(o.Data.Dir, ref.ID))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -177,7 +179,10 @@ func (o *Opened) checkBlob(ctx context.Context, ref fsm.BlobRef) (bad string, er
 		n := int64(0)
 		plain, err := age.Decrypt(in, o.key.identity)
 		if err == nil {
-			n, err = io.Copy(io.Discard, plain)
+			decrypted := &remembering{r: plain}
+			if n, err = drainBlob(decrypted, ref.Size, keep); err != nil && decrypted.err == nil {
+				return "", errors.Join(err, r.Close())
+			}
 		}
 		err = errors.Join(err, r.Close())
 		switch {
@@ -189,11 +194,25 @@ func (o *Opened) checkBlob(ctx context.Context, ref fsm.BlobRef) (bad string, er
 			return "it cannot be read: " + in.err.Error(), nil
 		case err != nil:
 			return "it is damaged: " + err.Error(), nil
-		case n != ref.Size+int64(len([32]byte{})): // the hash of its key is in front
-			return fmt.Sprintf("it is damaged: it has %d bytes instead of %d", n-32, ref.Size), nil
+		case n != ref.Size:
+			return fmt.Sprintf("it is damaged: it has %d bytes instead of %d", n, ref.Size), nil
 		}
 		return "", nil
 	}
+}
+
+// drainBlob returns the size of a decrypted blob's content, and copies up to size bytes of it.
+func drainBlob(r io.Reader, size int64, keep io.WriterAt) (n int64, err error) {
+	if _, err := io.Copy(io.Discard, io.LimitReader(r, sha256.Size)); err != nil { // the hash of its key
+		return 0, err
+	}
+	if keep != nil {
+		if n, err = io.Copy(io.NewOffsetWriter(keep, 0), io.LimitReader(r, size)); err != nil {
+			return n, err
+		}
+	}
+	rest, err := io.Copy(io.Discard, r)
+	return n + rest, err
 }
 
 // remembering keeps the error of a reader, so that it can be told from that of who reads.
