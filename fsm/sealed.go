@@ -146,6 +146,11 @@ var sealedTables = []SealedTable{
 	SealedIn(SSOProviders, func(x *SSOProvider) []SealedValue {
 		return []SealedValue{{Value: &x.ClientSecret, Context: SealedSSOSecret}}
 	}),
+	SealedIn(Alerting, func(x *AlertSettings) []SealedValue {
+		return []SealedValue{
+			{Value: &x.Webhook, Context: SealedAlertWebhook}, {Value: &x.Heartbeat, Context: SealedAlertHeartbeat},
+		}
+	}),
 	SealedIn(ScrapeTokens, func(x *ScrapeToken) []SealedValue {
 		return []SealedValue{{Value: &x.Token, Context: ScrapeTokenContext}}
 	}),

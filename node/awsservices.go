@@ -26,6 +26,7 @@ import (
 	"hive/ec2/vmimport"
 	"hive/fsm"
 	"hive/index"
+	"hive/internal/mailer"
 	"hive/internal/reconcile"
 	"hive/node/acme"
 	"hive/node/cluster"
@@ -67,7 +68,7 @@ type platform struct {
 	tuning     func(*fsm.View) cluster.Tuning
 	acme       *acme.Manager
 	apiURL     func() string
-	mail       func() (sns.MailServer, error)
+	mail       *mailer.Mailer
 	clusterCA  func() []byte
 	dialGuest  func(context.Context, fsm.Instance, int) (net.Conn, error)
 
@@ -226,7 +227,7 @@ func (n *Node) platform(
 ) platform {
 	return platform{
 		zoneServer: n.zoneServer, tuning: n.tuning.At, acme: n.acme,
-		apiURL: func() string { return n.publicURL(cluster.APIPort) }, mail: n.mailServer, router: n.router, blobs: blobs,
+		apiURL: func() string { return n.publicURL(cluster.APIPort) }, mail: &n.notify.mail, router: n.router, blobs: blobs,
 		clusterCA: n.identity.CA, dialGuest: n.guests.tunnels.DialPort, space: n.space, ledger: n.ledger,
 		env: service.Env{
 			Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Leads: n.control.IsLeader,

@@ -74,6 +74,7 @@ func (d *daemon) newDataComponents() {
 		Region: d.cfg.Region, Dir: d.dir.Path("restores"), Control: retrying{d.control, d.Node}, Open: d.backups.OpenStore,
 		Sealer: d.box, Clock: d.clock.Now,
 	})
+	d.alerts = d.newAlerts()
 	d.space, d.ledger = d.newSpaceGuard(), d.newLedger()
 	d.disks = disks.New(disks.Config{Node: self, Dir: d.dir, Store: store, Log: d.log})
 	d.shards = placement.NewShards(placement.ShardsConfig{

@@ -70,6 +70,7 @@ func (d *daemon) ownHealth() admin.NodeHealth {
 			}
 		}
 	}
+	out.Troubles = append(out.Troubles, d.alerts.Troubles()...)
 	out.Troubles = append(out.Troubles, d.workerTroubles()...)
 	out.Troubles = append(out.Troubles, d.encryptionTroubles()...)
 	return out

@@ -7,12 +7,12 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/internal/mailer"
 	"hive/node/cluster"
 	"hive/s3"
 	"hive/s3/notify"
 	"hive/service"
 	"hive/service/logs"
-	"hive/service/sns"
 )
 
 // notifications connects the services that send notifications to their destinations.
@@ -20,6 +20,7 @@ type notifications struct {
 	now       atomic.Pointer[notify.Notifier] // while it runs
 	messenger service.Messenger               // set before the services start
 	logs      logs.Writer                     // likewise
+	mail      mailer.Mailer
 }
 
 // fromBucket returns the function with which S3 sends a bucket's message to a queue or topic.
@@ -33,10 +34,10 @@ func (x *notifications) fromBucket(region string) notify.SendFunc {
 }
 
 // mailServer returns the settings of the SMTP server.
-func (n *Node) mailServer() (sns.MailServer, error) {
+func (n *Node) mailServer() (mailer.Server, error) {
 	t := n.tuning.Current()
 	url, err := cluster.OpenURL(n.box, cluster.KeySMTPURL, t.SMTPURL)
-	return sns.MailServer{URL: url, From: t.SMTPFrom}, err
+	return mailer.Server{URL: url, From: t.SMTPFrom}, err
 }
 
 // notifier returns the worker that delivers the event notifications of buckets where this node leads an index group.

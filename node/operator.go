@@ -34,7 +34,7 @@ func (d *daemon) newOperators() *operator.Service {
 		RegisterACME: d.acme.Register, ProbeSSO: sso.Probe,
 		SSORedirect: func() string { return d.consoleURL() + console.SSORedirectPath },
 		TestTarget:  d.notify.test, Replication: replication{d.Node},
-		CheckFloating: d.checkFloatingAddress, Usage: d.ledger.Count, Shutdown: d.shutdown,
+		CheckFloating: d.checkFloatingAddress, Usage: d.ledger.Count, Shutdown: d.shutdown, TestAlerts: d.alerts.Test,
 		Clock: d.clock.Now, Rand: rand.Reader, Log: d.log,
 	})
 }

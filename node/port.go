@@ -8,6 +8,7 @@ import (
 	"hive/ebs"
 	"hive/fsm"
 	"hive/internal/trace"
+	"hive/node/alert"
 	"hive/node/cluster"
 	"hive/node/peer"
 	"hive/node/tunnel"
@@ -88,6 +89,7 @@ func (d *daemon) peerHandler() http.Handler {
 	mux.HandleFunc("GET /health", d.serveHealth)
 	mux.HandleFunc("POST "+traceHostPath, d.serveTraceHost)
 	mux.HandleFunc("POST /observe/{what}", d.serveObserve)
+	mux.Handle("POST "+alert.Path, d.alerts)
 	d.monitor.Register(mux)
 	d.timesync.Register(mux)
 	d.rotator.Register(mux)

@@ -21,6 +21,7 @@ import (
 	"hive/internal/supervise"
 	"hive/internal/trace"
 	"hive/node/acme"
+	"hive/node/alert"
 	"hive/node/backup"
 	"hive/node/backup/restore"
 	"hive/node/certs"
@@ -172,6 +173,7 @@ type daemon struct {
 	restarter *upgrade.Restarter
 	barrier   backup.Barrier
 	backups   *backup.Manager
+	alerts    *alert.Manager
 	restores  *restore.Manager
 	disks     *disks.Manager
 	placer    *indexplacer.Placer

@@ -56,6 +56,7 @@ func (d *daemon) workerTable() []worker {
 			restartable("lan-addresses",
 				follow.Loop("lan-addresses", d.control, d.log, d.publishLANAddresses, fsm.Subnets).Run).after(replayed),
 			restartable("disk-space", d.space.Run),
+			restartable("alerts", d.alerts.Run),
 			restartable("traces", d.traces.Run),
 			restartable("clock", d.timesync.Run),
 			restartable("discovery", d.monitor.AnswerDiscovery),

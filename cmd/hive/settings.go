@@ -45,8 +45,8 @@ default.
   s3.acls=true                     new buckets have ACLs and no public access block, as in AWS before April 2023
   s3.day=10s                       length of a day in lifecycle rules, for testing
   s3.replication=50                bucket replication bandwidth per node, in MiB/s
-  smtp.from=cloud@example.com      sender of the e-mail of SNS
-  smtp.url=smtp://HOST:587         SMTP server for the e-mail of SNS, with USER:PASSWORD@ if it needs them
+  smtp.from=cloud@example.com      sender of alerts and of the e-mail of SNS
+  smtp.url=smtp://HOST:587         SMTP server for that e-mail, with USER:PASSWORD@ if it needs them
   sts.issuer=https://HOST          URL of the API endpoint at which external services verify identity tokens
   traces.percent=5                 percentage of requests to trace (default: 1)
   traces.url=http://HOST:4318      OpenTelemetry collector that receives traces

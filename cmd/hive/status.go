@@ -81,6 +81,7 @@ func showStatus(w io.Writer, a statusAnswer) {
 	if b := a.Backup; b != nil {
 		fmt.Fprintf(w, "Backups: every %s to %s, %s\n", time.Duration(b.Every)*time.Second, b.To, scopeText(b.Data))
 	}
+	showAlerts(w, a.Alerts)
 	if a.NoBackup {
 		fmt.Fprintln(w, "Warning: the cluster has data, but no scheduled backup of it. See `hive backup schedule --help`.")
 	}

@@ -40,6 +40,7 @@ type Status struct {
 	UntestedKey bool      `json:"backup_key_untested,omitempty"`
 	Restored    *Restored `json:"restored,omitempty"`
 
+	Alerts Alerts `json:"alerts,omitzero"`
 	// NoBackup is set if the cluster has data, but its schedule has no backup yet, or saves only metadata.
 	NoBackup bool `json:"no_backup,omitempty"`
 

@@ -69,6 +69,9 @@ const (
 	// TroubleKVM says that the node has had KVM, and starts no instances until it works again.
 	TroubleKVM = "kvm"
 
+	TroubleMail   = "mail"
+	TroubleAlerts = "alert-delivery" // Worker is the destination
+
 	// TroubleBridge says that the bridged subnet in Resource is not connected to its LAN.
 	TroubleBridge = "bridge"
 

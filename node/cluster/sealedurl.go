@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"hive/internal/mailer"
 )
 
 // Settings are stored in Raft's log, in snapshots and in cluster.json. So a URL with a password or a token is sealed
@@ -72,6 +74,10 @@ func ShownURL(s Sealer, key, kept string) (string, error) {
 	}
 	if _, named := u.User.Password(); !named {
 		u.User = url.User("xxxxx") // without a password, the user name is a token
+	}
+	if q := u.Query(); q.Has(mailer.RefreshToken) {
+		q.Set(mailer.RefreshToken, "xxxxx")
+		u.RawQuery = q.Encode()
 	}
 	return u.Redacted(), nil
 }

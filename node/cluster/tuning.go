@@ -17,6 +17,7 @@ import (
 
 	"hive/fsm"
 	"hive/internal/imagecatalog"
+	"hive/internal/mailer"
 )
 
 // Tuning has the settings that an operator can change while the cluster runs. The zero value has the defaults of a
@@ -430,9 +431,8 @@ func (t *Tuning) Set(key, value string) error {
 		}
 		t.SMTPFrom = value
 	case KeySMTPURL:
-		u, err := url.Parse(value)
-		if value != "" && (err != nil || u.Hostname() == "" || u.Scheme != "smtp" && u.Scheme != "smtps") {
-			return bad("smtp://HOST[:PORT] or smtps://HOST[:PORT], with USER:PASSWORD@ if authentication is required")
+		if expected := mailer.CheckURL(value); value != "" && expected != "" {
+			return bad(expected)
 		}
 		t.SMTPURL = value
 	case "zones.count":

@@ -21,14 +21,15 @@ func (d *diagnosis) backups() {
 	}
 	switch {
 	case b.Suspended:
-		d.add(fmt.Sprintf("Backups are suspended: %s belongs to the cluster from which this one was restored.", b.To), last,
+		d.add("backups-suspended",
+			fmt.Sprintf("Backups are suspended: %s belongs to the cluster from which this one was restored.", b.To), last,
 			"If that cluster is permanently lost, run `hive backup promote`. "+
 				"Otherwise set another location with `hive backup schedule --every 1h --to LOCATION`.")
 	case !b.Failed.IsZero():
-		d.add(fmt.Sprintf("Backups to %s are failing: %s.", b.To, b.Cause), last,
+		d.add("backups-failing", fmt.Sprintf("Backups to %s are failing: %s.", b.To, b.Cause), last,
 			"The backup is retried automatically. Run `hive backup create` to retry now.")
 	case !b.Done.IsZero() && d.now.Sub(b.Done) > every+backupSlack:
-		d.add(fmt.Sprintf("The backup to %s is overdue: it is scheduled every %s.", b.To, every), last,
+		d.add("backups-failing", fmt.Sprintf("The backup to %s is overdue: it is scheduled every %s.", b.To, every), last,
 			"Run `hive backup create` to back up now or see the error.")
 	}
 }

@@ -14,7 +14,8 @@ func (d *diagnosis) certificate() {
 	if acme := d.Certificates.ACME; acme != nil {
 		remedy = "Run `hive certificate renew`."
 		if acme.Failures > 0 {
-			d.add(fmt.Sprintf("The ACME order has failed %s: %s", words.Plural(acme.Failures, "time"), acme.Error),
+			d.add("acme-failing",
+				fmt.Sprintf("The ACME order has failed %s: %s", words.Plural(acme.Failures, "time"), acme.Error),
 				"The endpoint certificate is not renewed until an order succeeds.",
 				"Fix the cause. The order is retried automatically, or at once by `hive certificate renew`.")
 		}
@@ -22,11 +23,13 @@ func (d *diagnosis) certificate() {
 	switch c := d.Certificates.Endpoint; {
 	case c == nil:
 	case d.now.After(c.NotAfter):
-		d.add("The endpoint certificate expired at "+c.NotAfter.Format(time.RFC3339)+".", fallback, remedy)
+		d.add("certificate-expired",
+			"The endpoint certificate expired at "+c.NotAfter.Format(time.RFC3339)+".", fallback, remedy)
 	case !c.CoversName:
-		d.add(fmt.Sprintf("The endpoint certificate does not cover the cluster's name %q.", d.Certificates.Name),
+		d.add("certificate-name",
+			fmt.Sprintf("The endpoint certificate does not cover the cluster's name %q.", d.Certificates.Name),
 			fallback, remedy)
 	case c.ExpiresSoon(d.now):
-		d.add("The endpoint certificate expires at "+c.NotAfter.Format(time.RFC3339)+".", "", remedy)
+		d.add("certificate-expiring", "The endpoint certificate expires at "+c.NotAfter.Format(time.RFC3339)+".", "", remedy)
 	}
 }

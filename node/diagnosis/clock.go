@@ -20,17 +20,19 @@ func (d *diagnosis) clocks() {
 		for _, t := range n.Troubles {
 			switch {
 			case t.Kind == admin.TroubleClockSkew:
-				d.add(fmt.Sprintf("The clock of %s is %s.", n.Node, t.Cause),
+				d.add(id(t.Kind, n.Node), fmt.Sprintf("The clock of %s is %s.", n.Node, t.Cause),
 					"At a skew of 5 minutes or more, the node is not ready and rejects AWS requests. Nothing expires early.",
 					fmt.Sprintf("Set the clock of %s: %s. The node recovers automatically.", n.Node, setClock))
 			case listed[t.Kind]:
 			case t.Kind == admin.TroubleClockJump:
-				d.add(fmt.Sprintf("The cluster time jumped forward by %s: the clocks are wrong, or all nodes were off.", t.Cause),
+				d.add(t.Kind,
+					fmt.Sprintf("The cluster time jumped forward by %s: the clocks are wrong, or all nodes were off.", t.Cause),
 					fmt.Sprintf("Expiry, scheduled snapshots and scheduled backups are paused for another %s.",
 						time.Duration(t.Count)*time.Second),
 					"If `date` is correct, no action is needed. Otherwise set the clocks before then: "+setClock+".")
 			case t.Kind == admin.TroubleCADates:
-				d.add(fmt.Sprintf("The cluster's CA certificate is %s.", t.Cause), "Clients reject HTTPS, and no node can join.",
+				d.add(t.Kind,
+					fmt.Sprintf("The cluster's CA certificate is %s.", t.Cause), "Clients reject HTTPS, and no node can join.",
 					"If `date` is correct, run `hive key rotate ca` and give clients the new ca.pem. "+
 						"Otherwise set the clocks: "+setClock+".")
 			}

@@ -14,6 +14,8 @@ import (
 
 // Problem describes a problem, its consequences and a remedy for the operator.
 type Problem struct {
+	// ID is KIND[/NODE][/DETAIL]. It stays the same while the problem lasts, although the texts change.
+	ID    string `json:"id"`
 	What  string `json:"what"`
 	Costs string `json:"costs,omitempty"`
 	Do    string `json:"do"`
@@ -53,12 +55,14 @@ func Of(s admin.Status, now time.Time) []Problem {
 	d.certificate()
 	d.keys()
 	for _, w := range s.Warnings {
-		d.add(w, "", "See this node's log for details.")
+		d.add(warningID(d.Node, w), w, "", "See this node's log for details.")
 	}
 	return d.found
 }
 
-func (d *diagnosis) add(what, costs, do string) { d.found = append(d.found, Problem{what, costs, do}) }
+func (d *diagnosis) add(id, what, costs, do string) {
+	d.found = append(d.found, Problem{id, what, costs, do})
+}
 
 // whenLed returns the remedy if there is a leader, and "" otherwise.
 func (d *diagnosis) whenLed(do string) string {
@@ -80,11 +84,13 @@ func (d *diagnosis) formation() {
 	f := FormationOf(d.Status)
 	switch {
 	case !f.Formed && f.Joined < f.Target:
-		d.add(fmt.Sprintf("The cluster is forming: %d of %s joined.", f.Joined, words.Plural(f.Target, "node")), "",
+		d.add("forming",
+			fmt.Sprintf("The cluster is forming: %d of %s joined.", f.Joined, words.Plural(f.Target, "node")), "",
 			"Run the join command on the remaining hosts"+d.whenLed("; if the token has expired, "+
 				"create one with `hive token create`")+".")
 	case !f.Formed:
-		d.add(fmt.Sprintf("All %s joined, and %d acknowledged the final settings.", words.Plural(f.Target, "node"), f.Acknowledged), "",
+		d.add("forming",
+			fmt.Sprintf("All %s joined, and %d acknowledged the final settings.", words.Plural(f.Target, "node"), f.Acknowledged), "",
 			"The cluster forms once all nodes respond. If a node lags behind, check that it is running with `hive status`.")
 	}
 }
@@ -94,7 +100,7 @@ func (d *diagnosis) groups() {
 	for _, g := range d.Groups {
 		switch {
 		case g.State == admin.StateSilent:
-			d.add(fmt.Sprintf("The Raft log of %s is not responding on this node.", g.Group),
+			d.add(id(localRaft, d.Node, g.Group), fmt.Sprintf("The Raft log of %s is not responding on this node.", g.Group),
 				"Requests to this node are blocked. Other nodes are not affected.",
 				"Check the disk and the kernel log (`dmesg`). The node recovers automatically when the disk responds.")
 		case g.Leader == "" && d.led:
@@ -126,7 +132,8 @@ func (d *diagnosis) groups() {
 			alive, words.Plural(voters, "voter"), voters/2+1)
 		do += " If their addresses have changed, specify one: `hive config peers=NEW-IP`."
 	}
-	d.add(fmt.Sprintf("No leader in %s: this node rejects writes and consistent reads.", words.Listed(lost)), "", do)
+	d.add("no-leader",
+		fmt.Sprintf("No leader in %s: this node rejects writes and consistent reads.", words.Listed(lost)), "", do)
 }
 
 // versions tells which nodes hold new features back.
@@ -142,7 +149,8 @@ func (d *diagnosis) versions() {
 		}
 	}
 	if len(older) > 0 && d.Formed {
-		d.add(fmt.Sprintf("%s: running an older version than other nodes (%s).", words.Listed(older), newest),
+		d.add("mixed-versions",
+			fmt.Sprintf("%s: running an older version than other nodes (%s).", words.Listed(older), newest),
 			"New features are disabled until all nodes are upgraded.",
 			"Install the new version, then run `hive upgrade plan`.")
 	}
@@ -152,19 +160,24 @@ func (d *diagnosis) members() {
 	for _, m := range d.Members {
 		switch {
 		case m.Health == "suspect":
-			d.add(fmt.Sprintf("%s (%s) is suspect: it has not responded for several seconds.", m.Node, m.Addr), "",
+			d.add(id(NodeDown, m.Node),
+				fmt.Sprintf("%s (%s) is suspect: it has not responded for several seconds.", m.Node, m.Addr), "",
 				"It will be marked dead or alive shortly. If this persists, check its network connection.")
 		case m.Health == "dead":
-			d.add(fmt.Sprintf("%s (%s) is dead.", m.Node, m.Addr), "",
+			d.add(id(NodeDown, m.Node), fmt.Sprintf("%s (%s) is dead.", m.Node, m.Addr), "",
 				"Start it with `hive start`; it catches up automatically."+d.whenLed(d.removal(m)))
+		case m.Health == "unknown" && d.Formed:
+			d.add(id(NodeDown, m.Node), fmt.Sprintf("%s (%s) has not been seen since %s started.", m.Node, m.Addr, d.Node), "",
+				"Start it with `hive start`, or check its network connection.")
 		case d.Formed && m.Epoch < d.Epoch:
-			d.add(fmt.Sprintf("%s has acknowledged settings epoch %d, but the current epoch is %d.", m.Node, m.Epoch, d.Epoch),
+			d.add(id("old-settings", m.Node),
+				fmt.Sprintf("%s has acknowledged settings epoch %d, but the current epoch is %d.", m.Node, m.Epoch, d.Epoch),
 				"",
 				"It receives the settings when it reconnects to the other nodes.")
 		}
 	}
 	if d.Formed && !slices.ContainsFunc(d.Members, func(m admin.Member) bool { return m.Node == d.Node }) && len(d.Members) > 0 {
-		d.add("This node is no longer a member of the cluster.", "",
+		d.add(id("removed", d.Node), "This node is no longer a member of the cluster.", "",
 			"Stop it and remove its data directory. To add it back, join with a new token.")
 	}
 }
@@ -199,17 +212,17 @@ func (d *diagnosis) places() {
 		if !d.led {
 			do += " This requires a leader."
 		}
-		d.add(fmt.Sprintf("%d of %d shard slots are vacant: their node was removed.", p.Vacant, p.All),
+		d.add("vacant-slots", fmt.Sprintf("%d of %d shard slots are vacant: their node was removed.", p.Vacant, p.All),
 			d.unlessLost("The affected objects are degraded: another node failure can make them unreadable."),
 			do)
 	}
 	if p.Growth != "" && p.Each == 1 && p.Vacant == 0 {
-		d.add("Objects have no redundancy, although the cluster has enough nodes for "+p.Growth+".",
+		d.add("no-redundancy", "Objects have no redundancy, although the cluster has enough nodes for "+p.Growth+".",
 			"If a disk is lost, so are its objects.",
 			"Run `hive placement grow` to add redundancy.")
 	}
 	if p.Filling > 0 {
-		d.add(fmt.Sprintf("%d of %d shard slots are being rebuilt on their new nodes.", p.Filling, p.All),
+		d.add("rebuilding-slots", fmt.Sprintf("%d of %d shard slots are being rebuilt on their new nodes.", p.Filling, p.All),
 			d.unlessLost("Until the rebuild completes, another node failure can make objects unreadable."),
 			"Wait for it to complete before you stop or remove another node.")
 	}
@@ -226,16 +239,16 @@ func (d *diagnosis) volumeLogs() {
 		if !d.led {
 			do += " This requires a leader."
 		}
-		d.add(verb(l.Lacking, "volume", "is missing", "are missing")+" a log replica.",
+		d.add("missing-log-replicas", verb(l.Lacking, "volume", "is missing", "are missing")+" a log replica.",
 			"Recent writes may not survive another failure.", do)
 	}
 	if l.Homeless > 0 {
-		d.add("No node can host a log replica for "+words.Plural(l.Homeless, "volume")+".", "",
+		d.add("unplaced-log-replicas", "No node can host a log replica for "+words.Plural(l.Homeless, "volume")+".", "",
 			"Join another node with the ebs capability, or free up disk space."+d.whenLed(" `hive token create` prints the "+
 				"command."))
 	}
 	if l.Waiting > 0 {
-		d.add("The log replicas of "+words.Plural(l.Waiting,
+		d.add("unreachable-log-replicas", "The log replicas of "+words.Plural(l.Waiting,
 			"volume")+" cannot be rebuilt: most replicas or the instance's node are unreachable.", "",
 			"Bring the nodes back, or stop the instances that were on them (`aws ec2 stop-instances --force`).")
 	}
@@ -247,17 +260,19 @@ const stalledAfter = 2 * time.Minute
 func (d *diagnosis) repair() {
 	r := d.Repair
 	if stands := d.now.Sub(r.Since); r.Owed > 0 && !r.Since.IsZero() && stands >= stalledAfter && d.whole && d.led && (d.Places == nil || d.Places.Vacant == 0) {
-		d.add(fmt.Sprintf("%s pending handoff, with no progress for %s although all nodes are alive.",
+		d.add("stalled-handoff", fmt.Sprintf("%s pending handoff, with no progress for %s although all nodes are alive.",
 			verb(r.Owed, "shard", "is", "are"), stands.Round(time.Second)),
 			"The affected objects are readable but may not survive another failure.",
 			"Check the warnings in the nodes' logs for the cause, such as a full disk.")
 	}
 	if r.Rotten > 0 {
-		d.add(fmt.Sprintf("This node found corruption in %s.", words.Plural(r.Rotten, "shard")), "",
+		d.add(id(localCorruption, d.Node),
+			fmt.Sprintf("This node found corruption in %s.", words.Plural(r.Rotten, "shard")), "",
 			"Corrupt shards are repaired automatically. If the count grows, the disk is failing: replace the node.")
 	}
 	if r.Unsafe > 0 {
-		d.add(fmt.Sprintf("%s fewer shards than the erasure coding profile requires.", verb(r.Unsafe, "blob", "has", "have")),
+		d.add("degraded-blobs",
+			fmt.Sprintf("%s fewer shards than the erasure coding profile requires.", verb(r.Unsafe, "blob", "has", "have")),
 			"",
 			"They are rewritten automatically when enough nodes are alive. Do not stop or remove another node until then.")
 	}

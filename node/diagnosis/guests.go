@@ -14,17 +14,20 @@ const fencedCosts = "A fenced instance has no network access, and its disk I/O i
 func (d *diagnosis) absentGuests() {
 	for _, a := range d.Absent {
 		if len(a.Fenced) > 0 {
-			d.add(fmt.Sprintf("Instances on %s are fenced or down: %s.", a.Node, words.Listed(a.Fenced)), fencedCosts,
+			d.add(id("fenced-instances", a.Node),
+				fmt.Sprintf("Instances on %s are fenced or down: %s.", a.Node, words.Listed(a.Fenced)), fencedCosts,
 				"They restart on a node with free capacity if a majority of their volumes' replicas is reachable: "+
 					"see `hive instance why`. Or bring the node back.")
 		}
 		if len(a.Waiting) > 0 {
-			d.add(fmt.Sprintf("Instances are waiting for the daemon of %s: %s.", a.Node, words.Listed(a.Waiting)),
+			d.add(id("waiting-instances", a.Node),
+				fmt.Sprintf("Instances are waiting for the daemon of %s: %s.", a.Node, words.Listed(a.Waiting)),
 				"They cannot be modified, and their disk I/O is paused while the daemon is down.",
 				"Start the daemon, or check its disk and port 8443. After instances.restart-after they restart elsewhere.")
 		}
 		if len(a.Unfenced) > 0 {
-			d.add(fmt.Sprintf("Instances without auto-recovery may still run on %s: %s.", a.Node, words.Listed(a.Unfenced)),
+			d.add(id("unfenced-instances", a.Node),
+				fmt.Sprintf("Instances without auto-recovery may still run on %s: %s.", a.Node, words.Listed(a.Unfenced)),
 				"They are never fenced, so they cannot be stopped or started elsewhere while the node is unreachable.",
 				"Bring the node back."+d.whenLed(fmt.Sprintf(" Or power its host off and run `hive node remove %s`.", a.Node)))
 		}
@@ -38,5 +41,5 @@ func (d *diagnosis) unleased(node fsm.NodeID, t admin.Trouble) {
 	if len(t.Instances) > 0 {
 		what, costs = fmt.Sprintf("%s Fenced instances: %s.", what, words.Listed(t.Instances)), fencedCosts
 	}
-	d.add(what, costs, "Restore the quorum, or check the node's disk and port 8443 in both directions.")
+	d.add(troubleID(node, t), what, costs, "Restore the quorum, or check the node's disk and port 8443 in both directions.")
 }

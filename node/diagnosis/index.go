@@ -19,6 +19,6 @@ func (d *diagnosis) unavailableIndex(g admin.Group) {
 		do = fmt.Sprintf("%d of its %s are alive and %d are needed: start %s. If they are permanently lost, "+
 			"run `hive recover`.", alive, words.Plural(len(g.Voters), "voter"), quorum, words.Listed(down))
 	}
-	d.add(fmt.Sprintf("No leader in %s.", g.Group),
+	d.add(id("no-leader", g.Group), fmt.Sprintf("No leader in %s.", g.Group),
 		"Requests for its key range fail on all nodes: see `hive index list`.", do)
 }

@@ -16,7 +16,8 @@ func (d *diagnosis) keys() {
 		}
 	}
 	if len(d.Rotating) > 0 && len(down) > 0 {
-		d.add(fmt.Sprintf("Key rotation (%s) is waiting for %s.", words.Listed(d.Rotating), words.Listed(down)),
+		d.add("key-rotation-waiting",
+			fmt.Sprintf("Key rotation (%s) is waiting for %s.", words.Listed(d.Rotating), words.Listed(down)),
 			"Both the old and the new key remain valid.",
 			"Start the node."+d.whenLed(" If it is permanently lost, run `hive node remove NODE --force`. "+
 				"See `hive key list` for details."))

@@ -23,12 +23,13 @@ func (d *diagnosis) restored() {
 		if !r.HasData {
 			do = "The backup was created without --data. If another backup has the data, pass it to `hive backup fill`."
 		}
-		d.add(fmt.Sprintf("This cluster was restored from a backup of %s, but its data has not been copied yet.", r.From),
+		d.add("unfilled",
+			fmt.Sprintf("This cluster was restored from a backup of %s, but its data has not been copied yet.", r.From),
 			"Objects, volumes and snapshots cannot be read until their data is restored.",
 			do+" `hive unreadable` lists what is missing.")
 	}
 	if len(r.Suspended) > 0 {
-		d.add(fmt.Sprintf("This cluster is in standby, because its original %s may still be running.", r.From),
+		d.add("standby", fmt.Sprintf("This cluster is in standby, because its original %s may still be running.", r.From),
 			"Suspended: "+strings.Join(r.Suspended, ", ")+".",
 			"If the original is permanently lost, run `hive backup promote`. In a drill, no action is needed.")
 	}
@@ -37,7 +38,8 @@ func (d *diagnosis) restored() {
 // lostPartitions reports partitions that have lost more nodes than their profile tolerates.
 func (d *diagnosis) lostPartitions() {
 	if p := d.Places; p != nil && p.Lost > 0 && !d.unfilled() {
-		d.add(fmt.Sprintf("%s lost too many shards with the removed nodes.", verb(p.Lost, "partition", "has", "have")),
+		d.add("lost-partitions",
+			fmt.Sprintf("%s lost too many shards with the removed nodes.", verb(p.Lost, "partition", "has", "have")),
 			"Objects and volumes that were stored there cannot be read.", lostRemedy)
 	}
 }

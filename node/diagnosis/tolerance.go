@@ -69,6 +69,6 @@ func (d *diagnosis) tolerance() {
 		return
 	}
 	for _, p := range SinglePoints(d.Status) {
-		d.add(p.String(), "", d.orLed(p.do))
+		d.add(id("single-point", p.Stops), p.String(), "", d.orLed(p.do))
 	}
 }

@@ -18,12 +18,14 @@ func (d *diagnosis) quarantine(node fsm.NodeID, t admin.Trouble) {
 	if t.Total > 1 {
 		what += fmt.Sprintf(" It has quarantined %d more: see `hive status -o json`.", t.Total-1)
 	}
-	d.add(what, "Background work for a quarantined resource is suspended. Other resources are not affected.",
+	d.add(troubleID(node, t),
+		what, "Background work for a quarantined resource is suspended. Other resources are not affected.",
 		"To release the resource, ask its owner to modify or delete it. "+reportBug)
 }
 
 func (d *diagnosis) workerPanic(node fsm.NodeID, t admin.Trouble) {
 	what := fmt.Sprintf("The worker %s on %s has panicked %s, last at %s: %s.",
 		t.Worker, node, words.Plural(int(t.Count), "time"), t.Since.UTC().Format(time.RFC3339), t.Cause)
-	d.add(what, "The worker continues, but the work that it was doing has failed or is delayed.", reportBug)
+	d.add(troubleID(node, t),
+		what, "The worker continues, but the work that it was doing has failed or is delayed.", reportBug)
 }

@@ -146,6 +146,7 @@ type Config struct {
 	VolumeLogs func(v *fsm.View) *admin.VolumeLogs
 	Backups    Backups
 	Restores   Restores
+	TestAlerts func(context.Context) (destinations []string, err error)
 	Recovery   Recovery
 	KeyRing    KeyRing
 

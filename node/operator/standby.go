@@ -67,6 +67,7 @@ func restoredStatus(v *fsm.View, c fsm.Cluster) (*admin.Restored, error) {
 	hold("bridged subnets", len(maps.Collect(fsm.BridgedSubnets(v))) > 0)
 	hold("BGP sessions", fsm.BGPPeers.Count(v) > 0)
 	hold("replication to other clusters", fsm.ReplicationTargets.Count(v) > 0)
+	hold("alerts", fsm.Alerting.Count(v) > 0)
 	hold("notifications", fsm.NotificationTargets.Count(v) > 0)
 	for _, m := range fsm.Modules() {
 		if m.Suspended != nil {

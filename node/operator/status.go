@@ -14,9 +14,28 @@ import (
 // Status returns the cluster's status as this node knows it. It needs no leader and waits for no disk. With all, it
 // includes the other nodes' health, which may take two seconds.
 func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
+	out, err := o.status(ctx, true)
+	if err != nil {
+		return out, err
+	}
+	if all {
+		out.Nodes = o.nodesHealth(ctx, out.Node, out.Members)
+	} else if trouble := o.cfg.Blobs.Trouble(); trouble != nil {
+		out.Warnings = append(out.Warnings, "this node is rejecting writes: "+trouble.Error())
+	}
+	completeEndpoint(&out)
+	return out, nil
+}
+
+// LocalStatus is the part of Status that needs no request to another node.
+func (o *Operator) LocalStatus(ctx context.Context) (admin.Status, error) {
+	return o.status(ctx, false)
+}
+
+func (o *Operator) status(ctx context.Context, remote bool) (admin.Status, error) {
 	out := o.cfg.Self.About()
 	warn := func(text string) { out.Warnings = append(out.Warnings, text) }
-	servers := o.groupStatus(ctx, &out)
+	servers := o.groupStatus(ctx, &out, remote)
 	replaying := o.replaying()
 	known, since, ok := o.state.ask(o.readState)
 	switch {
@@ -34,7 +53,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	out.Level, out.InUse = fsm.Level, known.cluster.Level
 	out.Formed, out.TargetSize = known.cluster.Formed, known.cluster.TargetSize
 	out.Guests, out.Repair, out.Places = known.guests, known.repair, known.places
-	out.Absent = known.absent
+	out.Absent, out.Alerts = known.absent, known.alerts
 	out.Certificates = known.certs
 	out.Backlogs, out.Untold, out.VolumeLogs = known.backlogs, known.untold, known.logs
 	out.Backup, out.Rotating, out.Restored = known.backup, known.rotating, known.restored
@@ -42,23 +61,25 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	for _, m := range known.members {
 		out.Members = append(out.Members, o.memberStatus(m, servers))
 	}
-	if all {
-		out.Nodes = o.nodesHealth(ctx, out.Node, out.Members)
-	} else if trouble := o.cfg.Blobs.Trouble(); trouble != nil {
-		warn("this node is rejecting writes: " + trouble.Error())
-	}
-	completeEndpoint(&out)
 	return out, nil
 }
 
 // groupStatus adds this node's part in each group to the status, and returns the servers of the control group.
-func (o *Operator) groupStatus(ctx context.Context, out *admin.Status) (control []cluster.Server) {
+func (o *Operator) groupStatus(ctx context.Context, out *admin.Status, remote bool) (control []cluster.Server) {
 	ctx, cancel := context.WithTimeout(ctx, statusPatience)
 	defer cancel()
-	groups := o.cfg.Groups()
+	groups := slices.DeleteFunc(slices.Clone(o.cfg.Groups()), func(g Group) bool {
+		if remote || g.ID() == fsm.ControlGroup {
+			return false
+		}
+		_, local := o.cfg.Router.Replica(g.ID())
+		return !local
+	})
 	out.Groups = make([]admin.Group, len(groups))
 	var work supervise.WaitGroup
-	work.Go(func() { o.RefreshRepairs(ctx, 0) })
+	if remote {
+		work.Go(func() { o.RefreshRepairs(ctx, 0) })
+	}
 	for i, g := range groups {
 		work.Go(func() {
 			part, servers, err := g.Part(ctx)
@@ -98,6 +119,7 @@ type knownState struct {
 	logs        *admin.VolumeLogs
 	backup      *admin.BackupPlan
 	untestedKey bool
+	alerts      admin.Alerts
 	noBackup    bool
 	certs       admin.Certificates
 
@@ -128,6 +150,7 @@ func (s *Service) readState() (out knownState) {
 			told := toldPlan(plan)
 			out.backup = &told
 		}
+		out.alerts = s.alertsIn(v)
 		out.noBackup = hasData(v) && (plan.Last == "" || !plan.Data)
 		for kind, r := range fsm.KeyRotations.Scan(v, "") {
 			if r.Running() {

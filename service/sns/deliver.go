@@ -8,6 +8,7 @@ import (
 
 	"hive/awsd/protocol"
 	"hive/internal/fair"
+	"hive/internal/mailer"
 	"hive/internal/supervise"
 	"hive/service/sqs/messages"
 	"hive/service/sqs/sqsfsm"
@@ -61,7 +62,7 @@ func (s *Service) deliverSome(ctx context.Context, to *subscriber, most int) (in
 	}
 	again := s.settle(ctx, to, all, results, func(m pending, err error) bool {
 		_, retries := to.policy.Retry.delay(int(m.from.Message.Receives))
-		return !retries || errors.Is(err, errRejected) || protocol.IsFinal(err)
+		return !retries || errors.Is(err, errRejected) || errors.Is(err, mailer.ErrNoMailbox) || protocol.IsFinal(err)
 	})
 	var later []sqsfsm.VisibilityChange
 	for _, m := range again {

@@ -25,6 +25,7 @@ import (
 
 	"hive/ec2/ec2test"
 	"hive/fsm"
+	"hive/internal/mailer"
 )
 
 // verify checks a message's signature as the SNS Developer Guide tells subscribers to.
@@ -160,7 +161,7 @@ func (*mailbox) Mail(string, *smtp.MailOptions) error { return nil }
 
 func (m *mailbox) Rcpt(string, *smtp.RcptOptions) error {
 	if m.busy.Load() {
-		return &smtp.SMTPError{Code: 451, Message: "try later"}
+		return &smtp.SMTPError{Code: 530, Message: "authentication required"}
 	}
 	return nil
 }
@@ -188,7 +189,7 @@ func TestAnAddressGetsMailOnlyAfterItHasAgreed(t *testing.T) {
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(listener) }()
 	defer func() { r.NoError(server.Close()); r.NoError(<-served) }()
-	r.mail = MailServer{URL: "smtp://me:secret@" + listener.Addr().String(), From: "cloud@hive.test"}
+	r.mail = mailer.Server{URL: "smtp://me:secret@" + listener.Addr().String(), From: "cloud@hive.test"}
 	topic := r.topic("alarms", "DisplayName", `Shop" <boss@bank.test>`)
 	for range 2 {
 		r.ok(r.subscribe(topic, "email", "ops@shop.test"))

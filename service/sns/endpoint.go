@@ -91,7 +91,7 @@ func (s *Service) checkAddress(endpoint string) error {
 	if parsed, err := mail.ParseAddress(endpoint); err != nil || parsed.Address != endpoint {
 		return invalid("Email address", "")
 	}
-	server, err := s.cfg.Mail()
+	server, err := s.cfg.Mail.Server()
 	if err == nil && (server.URL == "" || server.From == "") {
 		return invalid("Protocol", "E-mail is not configured. Ask your operator to set smtp.url and smtp.from.")
 	}

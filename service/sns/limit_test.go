@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"hive/internal/mailer"
+
 	sdk "github.com/aws/aws-sdk-go-v2/service/sns"
 )
 
@@ -42,7 +44,7 @@ func TestASlowFanOutContinuesWhereItsTurnEnded(t *testing.T) {
 
 func TestAStrangerGetsFewInvitations(t *testing.T) {
 	r := newRig(t)
-	r.mail = MailServer{URL: "smtp://127.0.0.1:1", From: "cloud@hive.test"} // nothing is delivered
+	r.mail = mailer.Server{URL: "smtp://127.0.0.1:1", From: "cloud@hive.test"} // nothing is delivered
 	invite := func(topic, address string) (any, error) {
 		arn := r.topic(topic)
 		defer func() { r.ok(r.DeleteTopic(t.Context(), &sdk.DeleteTopicInput{TopicArn: arn})) }()

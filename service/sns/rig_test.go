@@ -31,6 +31,7 @@ import (
 	"hive/ec2/ec2test"
 	"hive/fsm"
 	"hive/index/indextest"
+	"hive/internal/mailer"
 	"hive/internal/seal"
 	"hive/service"
 	"hive/service/iam/actions"
@@ -48,7 +49,7 @@ type rig struct {
 	*sdk.Client
 	service *Service
 	queues  *sqssdk.Client
-	mail    MailServer
+	mail    mailer.Server
 
 	passed           atomic.Int64 // ms
 	queuesDown, full atomic.Bool
@@ -72,7 +73,8 @@ func newRig(t *testing.T) *rig {
 	var server *httptest.Server
 	r.service = New(Config{
 		Env: env, Messages: store, SQS: service.Client{Handlers: queues, Authorize: r.reachQueues}, Dial: dialLoopback,
-		Endpoint: func() string { return server.URL }, Mail: func() (MailServer, error) { return r.mail, nil },
+		Endpoint: func() string { return server.URL },
+		Mail:     &mailer.Mailer{Server: func() (mailer.Server, error) { return r.mail, nil }},
 	})
 	needs := actions.New(ec2test.Region, r.Group.View, permissions, sqs.New(sqs.Config{}).Definition().Permissions)
 	server = httptest.NewServer(cataloguetest.Watch(t, awsd.New(awsd.Config{

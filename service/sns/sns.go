@@ -21,6 +21,7 @@ import (
 	"hive/fsm"
 	"hive/internal/budget"
 	"hive/internal/fair"
+	"hive/internal/mailer"
 	"hive/internal/reconcile"
 	"hive/service"
 	"hive/service/cloudwatch/points"
@@ -40,8 +41,7 @@ type Config struct {
 	Endpoint func() string
 	// Dial connects to a host that an account's instances may reach, or returns os.ErrPermission.
 	Dial func(ctx context.Context, account fsm.AccountID, host string, port uint16) (net.Conn, error)
-	// Mail returns the operator's SMTP server. Its URL is "" if there is none.
-	Mail func() (MailServer, error)
+	Mail *mailer.Mailer
 }
 
 // Service answers the operations of SNS, and delivers messages.

@@ -233,6 +233,11 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		"POST /v1/backup/promote": func(r *http.Request) (any, error) {
 			return d.PromoteRestored(r.Context())
 		},
+		"GET /v1/alerts":       func(*http.Request) (any, error) { return d.Alerts() },
+		"POST /v1/alerts/test": func(r *http.Request) (any, error) { return d.TestAlerts(r.Context()) },
+		"PATCH /v1/alerts": withBody(func(r *http.Request, in admin.AlertChange) (any, error) {
+			return d.ChangeAlerts(r.Context(), in)
+		}),
 		"POST /v1/backup/browse": withBody(func(r *http.Request, in admin.BrowseRequest) (any, error) {
 			return d.BrowseBackup(r.Context(), in)
 		}),
