@@ -91,7 +91,8 @@ type Config struct {
 	// NodeLostAfter is that of failover.Config; 0 means a minute.
 	NodeLostAfter time.Duration
 	// Stalled asks the nodes which volumes' I/O does not go on now. Nil knows of none.
-	Stalled func(ctx context.Context) Stalled
+	Stalled      func(ctx context.Context) Stalled
+	PublicDomain fsm.PublicDomain
 }
 
 // Service answers the operations of EC2: one method for each; see awsd/api/ec2api.
@@ -107,7 +108,8 @@ func New(cfg Config) *Service {
 		cfg.ExpiryClock = cfg.Clock
 	}
 	core := base.New(base.Config{
-		Region: cfg.Region, Control: cfg.Control, Clock: cfg.Clock, Rand: cfg.Rand, Log: cfg.Log,
+		PublicDomain: cfg.PublicDomain,
+		Region:       cfg.Region, Control: cfg.Control, Clock: cfg.Clock, Rand: cfg.Rand, Log: cfg.Log,
 		Upgraded: cfg.Upgraded, Trace: cfg.Trace, ClosedDefaultVPC: cfg.ClosedDefaultVPC,
 	})
 	cfg.Control = inTime{core.Control, cfg.Control}

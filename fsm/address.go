@@ -25,6 +25,8 @@ type Address struct {
 	Private     string      `cbor:"6,keyasint,omitempty"` // the address of the interface
 
 	Transfer *AddressTransfer `cbor:"10,keyasint,omitempty"` // the latest offer to another account
+	// Domain is the cluster's name at its allocation. "" gives it a DNS name of AWS's form.
+	Domain string `cbor:"11,keyasint,omitempty"`
 }
 
 // AddressTransfer is the offer of an address to another account.

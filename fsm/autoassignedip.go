@@ -71,6 +71,33 @@ func takeBackLent(w *Writer, id InstanceID) {
 	}
 }
 
+// Name returns the address's DNS name.
+func (x *Address) Name(region string) string {
+	if x.Domain == "" {
+		return PublicName(region, x.Public)
+	}
+	return "ec2-" + strings.ReplaceAll(x.Public, ".", "-") + ".compute." + x.Domain
+}
+
+// AddressByName finds an address by its DNS name in lower case.
+func AddressByName(v *View, region, name string) (Address, bool) {
+	label, _, _ := strings.Cut(strings.TrimPrefix(name, "ec2-"), ".")
+	x, ok := Addresses.Get(v, strings.ReplaceAll(label, "-", "."))
+	return x, ok && x.Name(region) == name
+}
+
+// PublicDomain returns the domain of new public resources' DNS names. A nil one stands for a cluster without a name.
+type PublicDomain func(*View) string
+
+// At returns the domain, or "" for names of AWS's form.
+func (d PublicDomain) At(v *View) string {
+	const longest = 170 // leaves room for the labels of a DB instance
+	if d == nil || !LevelReached(v, 4) || len(d(v)) > longest {
+		return ""
+	}
+	return d(v)
+}
+
 // PublicName returns the DNS name of a public address, as AWS forms it.
 func PublicName(region, public string) string {
 	domain := region + ".compute"

@@ -35,6 +35,8 @@ type LoadBalancer struct {
 	ChosenIPv6 []SubnetID `cbor:"15,keyasint,omitempty"`
 	// ExemptsPrivateLink is the opposite of Enforces. It is only stored: no PrivateLink traffic reaches a load balancer.
 	ExemptsPrivateLink bool `cbor:"16,keyasint,omitempty"`
+	// Domain is the cluster's name at the creation of a public one. "" gives it a DNS name of AWS's form.
+	Domain string `cbor:"17,keyasint,omitempty"`
 }
 
 // DualStackWithoutPublicIPv4 is the IP address type of a load balancer that the internet reaches only by IPv6.

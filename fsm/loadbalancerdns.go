@@ -7,6 +7,9 @@ import (
 
 // DNSName returns the name that resolves to the load balancer's addresses. It keeps the case of Name, as in AWS.
 func (x *LoadBalancer) DNSName(region string) string {
+	if x.Domain != "" {
+		return x.dnsLabel() + ".elb." + x.Domain
+	}
 	if x.Application {
 		return x.dnsLabel() + "." + region + ".elb.amazonaws.com"
 	}

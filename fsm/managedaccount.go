@@ -24,16 +24,23 @@ type ManagedGuest struct {
 	Account   AccountID   // the tenant
 	Interface InterfaceID // in the tenant's VPC; its Manager is the ID of the tenant's resource
 	Labels    string      // of its DNS name, before the region
+	Domain    string      // see GuestDomain
 	AnyZone   bool        // it may run outside of its interface's zone
 
 	service string
 }
 
 // DNSName returns the name of the guest's endpoint.
-func (g ManagedGuest) DNSName(region string) string { return g.Labels + GuestDomain(region, g.service) }
+func (g ManagedGuest) DNSName(region string) string {
+	return g.Labels + GuestDomain(region, g.service, g.Domain)
+}
 
-// GuestDomain returns what follows the labels in the DNS names of a service's guests.
-func GuestDomain(region, service string) string {
+// GuestDomain returns what follows the labels in the DNS names of a service's guests. Without a domain of the
+// cluster, it has AWS's form.
+func GuestDomain(region, service, domain string) string {
+	if domain != "" {
+		return "." + service + "." + domain
+	}
 	return "." + region + "." + service + ".amazonaws.com"
 }
 
@@ -126,17 +133,19 @@ func MayNameGuest(name string) bool {
 // ManagedGuestByDNSName finds the guest of any account by its endpoint. It ignores case and a final dot.
 func ManagedGuestByDNSName(v *View, region, name string) (ManagedGuest, bool) {
 	name = strings.TrimSuffix(strings.ToLower(name), ".")
-	found := managedGuests(func(m *Module, t *rawTable) storedRecords {
-		labels, ok := strings.CutSuffix(name, GuestDomain(region, m.Service))
-		if !ok || strings.ContainsRune(labels, 0) { // the separator of index keys
-			labels = ""
+	for end, r := range name {
+		if r == 0 { // the separator of index keys
+			break
+		} else if r != '.' {
+			continue
 		}
-		return t.by(v, ByName, labels)
-	})
-	if len(found) == 0 {
-		return ManagedGuest{}, false
+		for _, g := range managedGuests(func(_ *Module, t *rawTable) storedRecords { return t.by(v, ByName, name[:end]) }) {
+			if g.DNSName(region) == name {
+				return g, true
+			}
+		}
 	}
-	return found[0], true
+	return ManagedGuest{}, false
 }
 
 // InAnyZone reports whether an interface is that of a managed guest that may run in any zone.

@@ -231,7 +231,7 @@ func (n *Node) platform(
 		clusterCA: n.identity.CA, dialGuest: n.guests.tunnels.DialPort, space: n.space, ledger: n.ledger,
 		env: service.Env{
 			Region: n.cfg.Region, Control: appliedOnAll{failFast{n.control}}, Leads: n.control.IsLeader,
-			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
+			Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log, PublicDomain: n.clusterName,
 			Sealer: n.box, Keys: n.keys, Assume: n.who.tokens.AsService, LinkRole: n.who.users.EnsureLinkedRole,
 		},
 		who: n.who, trail: n.trail, objects: objects, jobs: jobs, compute: compute, putLog: n.putBalancerLog,

@@ -41,6 +41,7 @@ func (n *Node) openEC2(volumes *ebs.Manager) *ec2.Service {
 		Clock: n.clock.Now, ExpiryClock: n.clock.Expiry, Rand: rand.Reader, Log: n.log,
 		Dictionary: uefivars.HostDictionary, Upgraded: n.gate.Upgraded, Trace: n.trace, MayUseKey: n.who.mayUseKey("ec2"),
 		ClosedDefaultVPC: func(v *fsm.View) bool { return n.tuning.At(v).Compat.ClosedDefaultVPC },
+		PublicDomain:     n.clusterName,
 		InstanceIDNames:  func(v *fsm.View) bool { return n.tuning.At(v).Compat.InstanceIDNames },
 	})
 }

@@ -213,3 +213,5 @@ func (d *daemon) addEndpointHealth(h *admin.NodeHealth) {
 		h.Troubles = append(h.Troubles, admin.Trouble{Kind: admin.TroubleNameServer, Cause: err.Error()})
 	}
 }
+
+func (n *Node) clusterName(v *fsm.View) string { return n.tuning.At(v).EndpointName }

@@ -38,6 +38,7 @@ func (n *Node) openNetwork(compute *ec2.Service, front *awsd.Server, announce fu
 	return dataplane.New(dataplane.Config{
 		Node: n.cfg.Node, Tag: n.cfg.HostTag(), Control: n.control, Underlay: n.underlay,
 		Metadata: metadata, API: guestAPI{n, front}, Resolvers: dns.System("/etc/resolv.conf"), Log: n.log,
+		ClusterName: func() string { return n.tuning.Load().EndpointName },
 		Clock:       n.clock.Now,
 		Configured:  n.tuning.Loaded(),
 		Announce:    announce,

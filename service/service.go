@@ -47,7 +47,8 @@ type Env struct {
 	// Assume returns a session of a role whose trust policy allows a service principal.
 	Assume func(ctx context.Context, by principal.Service, role, session string) (*principal.Caller, error)
 	// LinkRole creates an account's default service-linked role for a service principal, unless it exists.
-	LinkRole func(ctx context.Context, account fsm.AccountID, service string) error
+	LinkRole     func(ctx context.Context, account fsm.AccountID, service string) error
+	PublicDomain fsm.PublicDomain
 }
 
 // ResyncInterval is the time between a controller's passes while nothing changes.

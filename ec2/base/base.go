@@ -32,7 +32,8 @@ type Config struct {
 	// ClosedDefaultVPC reports whether default VPCs stay without an internet gateway. Nil: they get one.
 	ClosedDefaultVPC func(*fsm.View) bool
 	// Trace says why a packet passes the networks, or where it stops. Nil: nobody can say.
-	Trace func(v *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error)
+	Trace        func(v *fsm.View, q fsm.TraceQuestion) (fsm.Trace, error)
+	PublicDomain fsm.PublicDomain
 }
 
 // Core gives operations the state, new ids, ARNs, the time and the log. Services embed it.

@@ -43,7 +43,7 @@ func publicNameOf(v *fsm.View, x fsm.Address) string {
 		return ""
 	}
 	cluster, _ := fsm.TheCluster(v)
-	return fsm.PublicName(cluster.Region, x.Public)
+	return x.Name(cluster.Region)
 }
 
 // LendAtLaunch gives new instances public addresses. asked is the request's AssociatePublicIpAddress; without it the subnet decides. An
@@ -155,7 +155,9 @@ func (s *Service) free(v *fsm.View, n fsm.Interface, node fsm.NodeID, given []fs
 	}, func(a string) bool {
 		return slices.ContainsFunc(given, func(x fsm.Address) bool { return x.Public == a })
 	})
-	return fsm.LendAddress(public, n), public != "", err
+	x := fsm.LendAddress(public, n)
+	x.Domain = s.PublicDomain.At(v)
+	return x, public != "", err
 }
 
 // freeIn returns an address that nobody has of the pools that suit, and its pool's key. It returns "" when there is none. The search in a

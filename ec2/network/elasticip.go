@@ -129,7 +129,7 @@ func (s *Service) AllocateAddress(ctx context.Context, c *principal.Caller, in *
 			return err
 		}
 		id, err := s.NewID("eipalloc")
-		made = fsm.Address{Public: public, ID: fsm.AddressID(id), Account: base.Account(c)}
+		made = fsm.Address{Public: public, ID: fsm.AddressID(id), Account: base.Account(c), Domain: s.PublicDomain.At(d.View())}
 		fsm.Addresses.Save(d, public, made)
 		d.Tag(made.Account, id, tags[types.ResourceTypeElasticIp])
 		return err

@@ -75,6 +75,7 @@ type Config struct {
 
 	OpenVSwitch OpenVSwitch
 	Log         *slog.Logger
+	ClusterName func() string // see dns.Server
 }
 
 // Dataplane manages the network of one node.

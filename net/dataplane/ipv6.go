@@ -93,7 +93,9 @@ func (d *Dataplane) startSixServers(s *space) error {
 			_ = l.close() // the error above says more
 			return err
 		}
-		server := dns.Server{Zone: s.zoneNow, Router: d.router, Resolvers: d.cfg.Resolvers, Log: d.cfg.Log}
+		server := dns.Server{
+			Zone: s.zoneNow, Router: d.router, Resolvers: d.cfg.Resolvers, ClusterName: d.cfg.ClusterName, Log: d.cfg.Log,
+		}
 		group, ctx := d.startGroup(&s.sixServers)
 		group.Go(func() error { return server.Serve(ctx, l.packets, l.streams) })
 		group.Go(func() error { return s.six.Serve(ctx) })

@@ -190,7 +190,9 @@ func (d *Dataplane) startServers(s *space) error {
 	group, ctx := d.startGroup(&s.servers)
 	group.Go(func() error { return dhcp.Serve(ctx, l.dhcp, s.leaseOn, d.cfg.Log) })
 	d.serveServices(ctx, group, s.id, l)
-	server := dns.Server{Zone: s.zoneNow, Router: d.router, Resolvers: d.cfg.Resolvers, Log: d.cfg.Log}
+	server := dns.Server{
+		Zone: s.zoneNow, Router: d.router, Resolvers: d.cfg.Resolvers, ClusterName: d.cfg.ClusterName, Log: d.cfg.Log,
+	}
 	group.Go(func() error { return server.Serve(ctx, l.packets, l.streams) })
 	d.watchGroup(s, group, s.servers.done)
 	return nil
@@ -253,7 +255,7 @@ func (l *listeners) addServices(metadata, clock, api netip.Addr, serves bool, wh
 	if l.time, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(clock, 123))); err != nil {
 		return fmt.Errorf("ntp: %w", err)
 	}
-	for _, port := range []uint16{80, 443} {
+	for _, port := range vpc.APIPorts() {
 		if !serves {
 			break
 		}

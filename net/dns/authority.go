@@ -30,7 +30,7 @@ const (
 type Authority struct {
 	// Catalog returns the zones to answer from. It is called for each query.
 	Catalog func() (*Catalog, error)
-	// Addresses returns the addresses of the cluster's name and of all names below it.
+	// Addresses returns the addresses of the cluster's name and of the names below it that no resource has.
 	Addresses func() []netip.Addr
 	// TXT returns the TXT values of a name in the cluster's zone, each of at most 255 bytes. The name is in lower case
 	// and has no trailing dot. TXT may be nil.
@@ -92,7 +92,7 @@ func (a *Authority) answer(req *dns.Msg) *dns.Msg {
 	case q.Qclass != dns.ClassINET || q.Qtype == dns.TypeAXFR || q.Qtype == dns.TypeIXFR:
 		resp.Rcode = dns.RcodeRefused
 	case catalog.inCluster(q.Name):
-		a.answerCluster(resp, catalog.cluster, q)
+		a.answerCluster(resp, catalog, q)
 	case zone != nil:
 		if err := catalog.answer(resp, zone, q); err != nil {
 			a.Log.Debug("cannot read a DNS record", "error", err)
@@ -105,11 +105,16 @@ func (a *Authority) answer(req *dns.Msg) *dns.Msg {
 }
 
 // answerCluster answers in the cluster's own zone. Every name exists there, so DNS reveals no bucket or account.
-func (a *Authority) answerCluster(resp *dns.Msg, cluster string, q dns.Question) {
+func (a *Authority) answerCluster(resp *dns.Msg, catalog *Catalog, q dns.Question) {
 	resp.Authoritative = true
-	name := strings.ToLower(strings.TrimSuffix(q.Name, "."))
+	name, cluster := strings.ToLower(strings.TrimSuffix(q.Name, ".")), catalog.cluster
+	found, err := catalog.router.belowCluster(name, cluster, a.Addresses())
+	if err != nil {
+		resp.Rcode = dns.RcodeServerFailure
+		return
+	}
 	var addresses []dns.RR
-	for _, address := range a.Addresses() {
+	for _, address := range found {
 		addresses = append(addresses, addressRecord(q.Name, address))
 	}
 	switch {

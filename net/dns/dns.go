@@ -60,6 +60,8 @@ type Server struct {
 	Router    *Router
 	Resolvers Resolvers // may be nil
 	Log       *slog.Logger
+	// ClusterName returns the cluster's DNS name, or "". It may be nil.
+	ClusterName func() string
 }
 
 // Serve answers on the sockets until ctx ends, and closes them.
@@ -157,7 +159,10 @@ func (s *Server) answer(ctx context.Context, req *dns.Msg, network string, slots
 	}
 	q, zone := req.Question[0], s.Zone()
 	name := strings.ToLower(strings.TrimSuffix(q.Name, "."))
-	hosted := hostedFor(zone, name)
+	hosted, cluster := hostedFor(zone, name), s.clusterOf(name)
+	if hosted != nil && len(hosted.Name) < len(cluster) && !hasRecordFor(hosted, name, cluster) {
+		hosted = nil // a private zone for the company's domain must not hide the cluster
+	}
 	switch address, ok := reverse(name); {
 	case hosted != nil && len(hosted.Name) > len(ownDomain(zone, name)):
 		return s.answerHosted(ctx, hosted, req, resp, network, slots)
@@ -170,12 +175,36 @@ func (s *Server) answer(ctx context.Context, req *dns.Msg, network string, slots
 	case below(name, vpc.APIDomain) || isServiceName(zone, name):
 		client, _ := ctx.Value(clientKey{}).(netip.Addr)
 		answerAPI(resp, zone, q, client)
+	case cluster != "":
+		var err error
+		if zone.API, err = s.Router.belowCluster(name, cluster, zone.API); err != nil {
+			return resp.SetRcode(req, dns.RcodeServerFailure)
+		}
+		answerAPI(resp, zone, q, netip.Addr{})
 	case ok && inZone(zone, address):
 		answerReverse(resp, zone, q, address)
 	default:
 		return s.forward(ctx, req, resp, network, slots)
 	}
 	return resp
+}
+
+// clusterOf returns the cluster's name if a name is in its zone, or "".
+func (s *Server) clusterOf(name string) string {
+	if s.ClusterName != nil {
+		if cluster := s.ClusterName(); below(name, cluster) {
+			return cluster
+		}
+	}
+	return ""
+}
+
+// hasRecordFor reports whether a zone defines a name below the cluster's, directly or by a wildcard there.
+func hasRecordFor(h *vpc.Hosted, name, cluster string) bool {
+	return slices.ContainsFunc(h.Records, func(r vpc.HostedRecord) bool {
+		parent, wildcard := strings.CutPrefix(r.Name, `\052.`)
+		return r.Name == name || wildcard && below(parent, cluster) && strings.HasSuffix(name, "."+parent)
+	})
 }
 
 // clientKey finds the client's address in the context of a query, also of one that follows an alias.

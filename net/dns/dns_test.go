@@ -12,6 +12,7 @@ import (
 
 	mdns "github.com/miekg/dns"
 
+	"hive/fsm"
 	"hive/net/dns"
 	"hive/net/vpc"
 )
@@ -221,5 +222,21 @@ func TestTheSystemsResolversAreReadAnew(t *testing.T) {
 	}
 	if got := fmt.Sprint(resolvers()); got != "[192.0.2.53:53 [2001:db8::1]:53]" {
 		t.Errorf("resolvers %s", got)
+	}
+}
+
+func TestGuestsReachTheAPIByTheClustersName(t *testing.T) {
+	z := zone()
+	z.API = []netip.Addr{vpc.APIAddress()}
+	z.Hosted = []vpc.Hosted{{Name: "example.com", Records: []vpc.HostedRecord{
+		{Name: "app.cloud.example.com", Type: "A", Values: []string{"10.0.0.9"}},
+	}}}
+	server := serve(t, dns.Server{Zone: func() vpc.Zone { return z }, ClusterName: func() string { return "cloud.example.com" }})
+	for name, want := range map[string]string{
+		"cloud.example.com.": fsm.APIAddress, "photos.s3.CLOUD.example.com.": fsm.APIAddress, "app.cloud.example.com.": "10.0.0.9",
+	} {
+		if got := ask(t, server, "udp", name, mdns.TypeA).Answer; len(got) != 1 || mdns.Field(got[0], 1) != want {
+			t.Errorf("%s is %v, want %s", name, got, want)
+		}
 	}
 }

@@ -3,7 +3,9 @@ package dns
 import (
 	"math/rand/v2"
 	"net/netip"
+	"path"
 	"slices"
+	"strings"
 	"sync"
 
 	"hive/fsm"
@@ -103,4 +105,21 @@ func addressValues(addresses []netip.Addr, kind string) (out []string) {
 		}
 	}
 	return out
+}
+
+// belowCluster resolves a name in the cluster's zone: to a public resource's addresses, or else to those of the API.
+func (r *Router) belowCluster(name, cluster string, api []netip.Addr) ([]netip.Addr, error) {
+	labels := strings.TrimSuffix(name, "."+cluster)
+	if !slices.Contains([]string{".compute", ".elb", ".rds"}, path.Ext(labels)) {
+		return api, nil
+	}
+	out := api
+	err := r.Control.View(func(v *fsm.View) error {
+		if found, ok := vpc.PublicResource(v, name); ok {
+			rand.Shuffle(len(found), func(i, j int) { found[i], found[j] = found[j], found[i] })
+			out = found
+		}
+		return nil
+	})
+	return out, err
 }

@@ -165,7 +165,7 @@ func publicOf(region string, n NIC) map[string]string {
 		out["ipv4-associations/"+x.Public] = x.Private
 		out["public-ipv4s"] = strings.Join(all, "\n")
 		if x.Private == n.Interface.Address && n.VPC.DNSNames {
-			out["public-hostname"] = fsm.PublicName(region, x.Public)
+			out["public-hostname"] = x.Name(region)
 		}
 	}
 	return out

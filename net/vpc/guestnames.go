@@ -1,6 +1,8 @@
 package vpc
 
 import (
+	"net/netip"
+
 	"hive/fsm"
 )
 
@@ -39,4 +41,14 @@ func guestAnswer(v *fsm.View, account fsm.AccountID, region, name string) DNSAns
 		addresses = privateAddressesOf(n)
 	}
 	return DNSAnswer{TTL: aliasTTL, Service: g.DNSName(region), Addresses: addresses}
+}
+
+// PublicResource resolves the name of a public load balancer, DB instance or IP address. The name is in lower case.
+func PublicResource(v *fsm.View, name string) ([]netip.Addr, bool) {
+	cluster, _ := fsm.TheCluster(v)
+	if x, ok := fsm.AddressByName(v, cluster.Region, name); ok {
+		return parseAddresses(x.Public), true
+	}
+	answer := BalancerAnswer(v, "", name)
+	return answer.Addresses, answer.Service != ""
 }

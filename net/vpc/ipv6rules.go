@@ -1,6 +1,9 @@
 package vpc
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // The firewall of IPv6 has chains and sets of its own in the same table. Those with a hook let packets of the other version pass, so each
 // packet is judged by one set of chains.
@@ -104,8 +107,8 @@ func sixInputChain() Chain {
 	c.Rules = append(c.Rules, when(Accept, is(SixDestination, sixTimeAddress.String()), is(Protocol, "udp"), is(DestPort, "123")))
 	web := []Match{is(SixDestination, sixMetadataAddress.String()), is(Protocol, "tcp"), is(DestPort, "80")}
 	c.Rules = append(c.Rules, when(Accept, append(web, in(readingSet, InLink))...))
-	for _, port := range []string{"80", "443"} {
-		c.Rules = append(c.Rules, when(Accept, is(SixDestination, sixAPIAddress.String()), is(Protocol, "tcp"), is(DestPort, port)))
+	for _, port := range APIPorts() {
+		c.Rules = append(c.Rules, when(Accept, is(SixDestination, sixAPIAddress.String()), is(Protocol, "tcp"), is(DestPort, fmt.Sprint(port))))
 	}
 	return c
 }

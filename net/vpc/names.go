@@ -41,6 +41,9 @@ func SixAPIAddress() netip.Addr { return sixAPIAddress }
 // APIAddress returns the address of the AWS API in every VPC.
 func APIAddress() netip.Addr { return apiAddress }
 
+// APIPorts returns the ports of that address. The last one is that of URLs with the cluster's name.
+func APIPorts() []uint16 { return []uint16{80, 443, 9999} }
+
 // APIDomain resolves to APIAddress in every VPC, and to SixAPIAddress where the VPC has IPv6, and so does every name below it, unless a VPC endpoint has the name.
 const APIDomain = fsm.APIDomain
 

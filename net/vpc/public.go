@@ -80,7 +80,7 @@ func (z *Zone) addPublic(x *network, f facts) {
 	for _, p := range x.ports {
 		for _, a := range f.public[p.ID] {
 			if private, err := netip.ParseAddr(a.Private); err == nil {
-				z.Names = append(z.Names, Name{Name: fsm.PublicName(f.region, a.Public), Address: private})
+				z.Names = append(z.Names, Name{Name: a.Name(f.region), Address: private})
 			}
 		}
 	}

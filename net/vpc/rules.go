@@ -272,6 +272,7 @@ func inputChain() Chain {
 		when(Accept, is(Destination, timeAddress.String()), is(Protocol, "udp"), is(DestPort, "123")),
 		when(Accept, is(Destination, apiAddress.String()), is(Protocol, "tcp"), is(DestPort, "80")),
 		when(Accept, is(Destination, apiAddress.String()), is(Protocol, "tcp"), is(DestPort, "443")),
+		when(Accept, is(Destination, apiAddress.String()), is(Protocol, "tcp"), is(DestPort, "9999")),
 		when(Accept, in(serverSet, Destination), is(Protocol, "udp"), is(DestPort, "53")),
 		when(Accept, in(serverSet, Destination), is(Protocol, "tcp"), is(DestPort, "53")),
 	}}

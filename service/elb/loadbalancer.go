@@ -57,6 +57,9 @@ func (s *Service) CreateLoadBalancer(ctx context.Context, c *principal.Caller, i
 	}
 	err = s.steps.Change(ctx, func(d *fsm.Draft) error {
 		x := made
+		if !x.Internal {
+			x.Domain = s.cfg.PublicDomain.At(d.View())
+		}
 		if err := s.findSubnets(d, c, &x, places); err != nil {
 			return err
 		}

@@ -79,6 +79,9 @@ func (s *Service) create(
 		if err := s.place(d, c, x, o); err != nil {
 			return err
 		}
+		if n, _ := fsm.Interfaces.Drafted(d, x.Interface); aws.ToBool(n.PublicOnStart) {
+			x.Domain = s.cfg.PublicDomain.At(d.View())
+		}
 		if err := s.configure(d, x, o); err != nil {
 			return err
 		}

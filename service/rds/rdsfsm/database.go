@@ -138,6 +138,8 @@ type DBInstance struct {
 	NewPassword bool   `cbor:"31,keyasint,omitempty"` // the guest has not applied Verifier yet
 	// EndsBackups says that the retention period becomes 0 in the next maintenance window.
 	EndsBackups bool `cbor:"32,keyasint,omitempty" level:"4"`
+	// Domain is the cluster's name at the creation of a public one. "" gives it a DNS name of AWS's form.
+	Domain string `cbor:"33,keyasint,omitempty" level:"4"`
 }
 
 // Contexts of the sealed values of a DB instance.
@@ -215,5 +217,5 @@ func (x *DBInstance) dnsLabels() string {
 
 // DNSName returns the name of the DB instance's endpoint.
 func (x *DBInstance) DNSName(region string) string {
-	return x.dnsLabels() + fsm.GuestDomain(region, "rds")
+	return x.dnsLabels() + fsm.GuestDomain(region, "rds", x.Domain)
 }

@@ -24,6 +24,7 @@ var Module = fsm.Register(fsm.Module{
 		Guests: fsm.GuestsIn(DBInstances, func(x *DBInstance) fsm.ManagedGuest {
 			return fsm.ManagedGuest{
 				Account: x.Account, Interface: x.Interface, Labels: x.dnsLabels(), AnyZone: x.Config.Shape.MultiAZ,
+				Domain: x.Domain,
 			}
 		}),
 	},
