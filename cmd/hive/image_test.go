@@ -30,6 +30,7 @@ type snapshots struct {
 	begun     int        // snapshots
 	size      int64
 	blocks    map[string][]byte // by path
+	other     []byte            // the last block of another snapshot than the first
 	failing   map[string]int    // how many more times a path is answered with 503
 	refuse    string            // an EC2 action that fails
 	completed bool
@@ -55,7 +56,11 @@ func (s *snapshots) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		s.blocks[blockPath.FindStringSubmatch(path)[1]] = body
+		if strings.Contains(path, "/snap-1/") {
+			s.blocks[blockPath.FindStringSubmatch(path)[1]] = body
+		} else {
+			s.other = body
+		}
 		if s.onBlock != nil {
 			s.onBlock()
 		}
@@ -259,8 +264,7 @@ func TestTheDisksOfAnApplianceAreImported(t *testing.T) {
 	if err != nil || form.Get("BlockDeviceMapping.1.Ebs.SnapshotId") != "snap-1" || form.Get("BlockDeviceMapping.2.DeviceName") != "/dev/sdf" || form.Get("BlockDeviceMapping.2.Ebs.SnapshotId") != "snap-2" {
 		t.Errorf("%v, %v", form, err)
 	}
-	// Both snapshots' blocks are in one place here, so the second disk's only block has replaced one of the first disk's.
-	if content := s.content(t, len(want)); content[0] != 7 || !bytes.Equal(content[blockSize:], want[blockSize:]) {
+	if content := s.content(t, len(want)); s.other[0] != 7 || !bytes.Equal(content, want) {
 		t.Error("the content differs")
 	}
 	if left, err := os.ReadDir(scratch); err != nil || len(left) != 0 {

@@ -2,7 +2,7 @@ package main
 
 import (
 	"errors"
-	"os"
+	"io"
 
 	"hive/internal/gpt"
 )
@@ -14,7 +14,7 @@ const (
 )
 
 // guessBoot returns the boot mode of a raw disk and the reason.
-func guessBoot(f *os.File, arch string) (mode, why string, err error) {
+func guessBoot(f io.ReaderAt, arch string) (mode, why string, err error) {
 	if arch == "arm64" {
 		return bootUEFI, "required for arm64", nil
 	}
@@ -26,10 +26,11 @@ func guessBoot(f *os.File, arch string) (mode, why string, err error) {
 }
 
 var errNoDisk = errors.New("not a bootable disk image: " +
-	"the format is not recognized and the first sector is not a boot record")
+	"the format is not recognized and the first sector is not a boot record; " +
+	"name the root disk first, or import a data disk with `hive volume import`")
 
 // checkDisk rejects a raw disk that cannot boot, because any file could be a raw disk.
-func checkDisk(f *os.File) error {
+func checkDisk(f io.ReaderAt) error {
 	found, err := gpt.HasBootRecord(f)
 	if err == nil && !found {
 		return errNoDisk

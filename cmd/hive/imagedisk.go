@@ -1,98 +1,46 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
+	"encoding/base64"
 
+	"hive/internal/uefivars"
 	"hive/vm/image"
 )
 
-// disk is a raw disk for uploading.
-type disk struct {
-	name   string // of the operator's file
-	format string
-	file   *os.File
-	size   int64 // size of the disk in bytes; the file may be shorter
+// openMachine opens the files of an import, and shows the progress of what has to be unpacked or converted.
+func openMachine(ctx context.Context, out output, from image.Opener, files ...string) (*image.Machine, error) {
+	bar := out.progress(100)
+	defer bar.close()
+	from.Progress = func(step string, done, total int64) { showPercent(bar, step, done, total) }
+	return from.Open(ctx, files...)
 }
 
-// gib returns the size of the volume for the disk.
-func (d *disk) gib() int64 { return max(1, (d.size+1<<30-1)>>30) }
-
-// disks are the disks of a file, the root disk first.
-type disks struct {
-	all  []*disk
-	temp string // directory to remove
-}
-
-func (d disks) close() (err error) {
-	for _, x := range d.all {
-		err = errors.Join(err, x.file.Close())
+// adopt takes from a machine's description what the flags leave open.
+func (o *importOptions) adopt(h image.Hardware, isSet func(flag string) bool) {
+	if o.arch != "x86_64" {
+		return
 	}
-	if d.temp != "" {
-		err = errors.Join(err, os.RemoveAll(d.temp))
+	if h.SATA && !isSet("disk-bus") {
+		o.hardware.diskBus = busSATA
 	}
-	return err
+	if h.E1000 && !isSet("nic-model") {
+		o.hardware.nicModel = modelE1000
+	}
+	o.hardware.windows = o.hardware.windows || h.Windows && !isSet("windows")
+	o.described = h.BootMode
+	if cmp.Or(o.boot, h.BootMode) == bootUEFI {
+		o.tpm, o.secure = o.tpm || h.TPM && !isSet("tpm"), o.secure || h.SecureBoot && !isSet("secure-boot")
+	}
 }
 
-// openDisks opens a disk file, or those of an appliance, and converts them to raw if necessary.
-func openDisks(ctx context.Context, out output, name, scratch string) (disks, error) {
-	packed, err := image.IsOVA(name)
+// uefiDataOf converts OVMF's variable store, which has the boot entries and the keys of Secure Boot.
+func uefiDataOf(flash []byte) (string, error) {
+	vars, err := uefivars.FromFlash(flash)
 	if err != nil {
-		return disks{}, err
+		return "", err
 	}
-	d, files := disks{}, []string{name}
-	if packed {
-		if d.temp, err = os.MkdirTemp(scratch, "hive-import-"); err != nil {
-			return disks{}, err
-		}
-		bar := out.progress(100)
-		files, err = image.Unpack(ctx, name, d.temp, func(done, total int64) { showPercent(bar, "unpacking "+filepath.Base(name), done, total) })
-		bar.close()
-	}
-	for n, file := range files {
-		if err == nil {
-			err = d.open(ctx, out, file, filepath.Base(name), scratch)
-		}
-		if err == nil && packed {
-			d.all[n].name = fmt.Sprintf("disk %d of %s", n+1, filepath.Base(name))
-		}
-	}
-	if err == nil {
-		err = checkDisk(d.all[0].file)
-	}
-	if err != nil {
-		return disks{}, fmt.Errorf("%s: %w", name, errors.Join(err, d.close()))
-	}
-	return d, nil
-}
-
-// open adds a disk file, which is shown with a name.
-func (d *disks) open(ctx context.Context, out output, file, name, scratch string) error {
-	info, err := new(image.Tool).Probe(ctx, file)
-	if err != nil {
-		return err
-	}
-	if info.Format != image.Raw {
-		if d.temp == "" {
-			if d.temp, err = os.MkdirTemp(scratch, "hive-import-"); err != nil {
-				return err
-			}
-		}
-		raw := filepath.Join(d.temp, fmt.Sprintf("disk%d.raw", len(d.all)))
-		bar := out.progress(100)
-		err = new(image.Tool).ToRaw(ctx, file, raw, func(done, total int64) { showPercent(bar, "converting "+name, done, total) })
-		bar.close()
-		if err != nil {
-			return err
-		}
-		file = raw
-	}
-	f, err := os.Open(file)
-	if err == nil {
-		d.all = append(d.all, &disk{name: name, format: info.Format, file: f, size: info.VirtualSize})
-	}
-	return err
+	store, err := uefivars.Encode(vars)
+	return base64.StdEncoding.EncodeToString(store), err
 }

@@ -10,10 +10,9 @@ import (
 	"path/filepath"
 
 	"hive/internal/download"
-	"hive/vm/image"
 )
 
-// imageSource is the local, uncompressed file of an import.
+// imageSource is the local file of an import.
 type imageSource struct {
 	file string
 	temp string // directory to remove
@@ -21,7 +20,7 @@ type imageSource struct {
 
 func (s imageSource) close() error { return os.RemoveAll(s.temp) }
 
-// openSource downloads, verifies and decompresses a file or URL, as far as it needs that.
+// openSource downloads and verifies a file or URL, as far as it needs that.
 func openSource(ctx context.Context, out output, source string, o importOptions) (s imageSource, err error) {
 	u, err := url.Parse(source)
 	remote := err == nil && (u.Scheme == "http" || u.Scheme == "https")
@@ -39,9 +38,6 @@ func openSource(ctx context.Context, out output, source string, o importOptions)
 	} else {
 		s.file = source
 		err = s.verify(o.checksum)
-	}
-	if err == nil {
-		err = s.decompress(ctx, out)
 	}
 	if err != nil {
 		return s, errors.Join(err, s.close())
@@ -82,18 +78,4 @@ func (s imageSource) verify(sum download.Checksum) error {
 		return err
 	}
 	return errors.Join(sum.Verify(f), f.Close())
-}
-
-// decompress keeps the file's name, which later messages show.
-func (s *imageSource) decompress(ctx context.Context, out output) error {
-	bar, name := out.progress(100), filepath.Base(s.file)
-	defer bar.close()
-	plain, err := image.Decompress(ctx, s.file, s.temp, func(done, total int64) {
-		showPercent(bar, "decompressing "+name, done, total)
-	})
-	if err != nil || plain == s.file {
-		return err
-	}
-	s.file = filepath.Join(s.temp, name)
-	return os.Rename(plain, s.file)
 }

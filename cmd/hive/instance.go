@@ -16,7 +16,10 @@ import (
 func instanceCommand() *cli.Command {
 	return &cli.Command{
 		Name: "instance", Category: categoryCompute, Usage: "list, migrate and connect to the instances of all accounts",
-		Subcommands: []*cli.Command{instanceLaunchCommand(), instanceListCommand(), instanceWhyCommand(), instanceMigrateCommand(), instanceConnectCommand()},
+		Subcommands: []*cli.Command{
+			instanceLaunchCommand(), instanceImportCommand(), instanceListCommand(), instanceWhyCommand(),
+			instanceMigrateCommand(), instanceConnectCommand(),
+		},
 	}
 }
 

@@ -110,9 +110,7 @@ func runLaunch(c *cli.Context, o launchOptions) error {
 func (o *launchOptions) launch(ctx context.Context, api *ec2.Client, image string, publicKey []byte) (string, error) {
 	in := &ec2.RunInstancesInput{
 		ImageId: &image, InstanceType: types.InstanceType(o.size), MinCount: aws.Int32(1), MaxCount: aws.Int32(1),
-		TagSpecifications: []types.TagSpecification{{
-			ResourceType: types.ResourceTypeInstance, Tags: []types.Tag{{Key: new("Name"), Value: new(cmp.Or(o.name, image))}},
-		}},
+		TagSpecifications: nameTag(types.ResourceTypeInstance, cmp.Or(o.name, image)),
 	}
 	hint := ""
 	if !strings.HasPrefix(image, "ami-") {

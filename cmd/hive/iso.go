@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"hive/vm/image"
+
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
@@ -123,27 +125,27 @@ func runISOUpload(c *cli.Context, client imageClient) error {
 		return err
 	}
 	defer file.Close() //nolint:errcheck // only read
-	d := &disk{name: filepath.Base(file.Name()), file: file}
-	if d.size, err = isoSize(file); err != nil {
+	size, err := isoSize(file)
+	if err != nil {
 		return fmt.Errorf("%s: %w", file.Name(), err)
 	}
-	iso := listedISO{Name: cmp.Or(c.String("name"), strings.TrimSuffix(d.name, filepath.Ext(d.name))), Size: d.gib()}
+	d := image.RawDisk(file, size)
+	iso := listedISO{Name: cmp.Or(c.String("name"), strings.TrimSuffix(d.Name, filepath.Ext(d.Name))), Size: d.GiB()}
 	if have, err := client.isosNamed(c.Context, iso.Name); err != nil {
 		return err
 	} else if len(have) > 0 {
 		return fmt.Errorf("ISO %s is already named %q: specify another --name", have[0].Snapshot, iso.Name)
 	}
-	if iso.Snapshot, err = client.startSnapshot(c.Context, d, iso.Name); err != nil {
-		return err
-	}
 	out := outputOf(c)
-	if _, err = client.upload(c.Context, out, d, iso.Snapshot); err == nil {
+	snapshots, _, err := client.upload(c.Context, out, &image.Machine{Disks: []*image.Disk{d}}, iso.Name)
+	if err == nil {
+		iso.Snapshot = snapshots[0]
 		_, err = client.ec2.CreateTags(c.Context, &ec2.CreateTagsInput{
 			Resources: []string{iso.Snapshot}, Tags: []types.Tag{{Key: new(isoTag), Value: &iso.Name}},
 		})
 	}
 	if err != nil {
-		return errors.Join(err, client.abandon(c.Context, iso.Snapshot))
+		return errors.Join(err, client.abandon(c.Context, snapshots...))
 	}
 	return out.answer(iso, func(w io.Writer) { fmt.Fprintln(w, iso.Snapshot) })
 }

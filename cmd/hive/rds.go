@@ -21,6 +21,7 @@ import (
 	"hive/node/admin"
 	"hive/service/rds/dbagent"
 	"hive/service/rds/dbimage"
+	diskimage "hive/vm/image"
 )
 
 func rdsCommand() *cli.Command {
@@ -118,12 +119,12 @@ func registerDatabaseImage(ctx context.Context, client imageClient, out output, 
 	if err != nil {
 		return "", err
 	}
-	disks, err := openDisks(ctx, out, image.File, "")
+	disks, err := openMachine(ctx, out, diskimage.Opener{}, image.File)
 	if err != nil {
 		return "", err
 	}
 	done, err := importDisks(ctx, client, out, disks, o)
-	err = errors.Join(err, disks.close())
+	err = errors.Join(err, disks.Close())
 	for _, old := range earlier {
 		if err == nil {
 			_, err = client.ec2.DeregisterImage(ctx, &ec2.DeregisterImageInput{ImageId: &old.ID, DeleteAssociatedSnapshots: new(true)})

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"hive/vm/image/vma"
 )
 
 // head is the beginning of a file and its last sector.
@@ -52,7 +54,7 @@ func detect(h head) (string, error) {
 		return QCOW2, nil
 	case h.at(0, "KDMV"):
 		return VMDK, nil
-	case h.at(0, "# Disk DescriptorFile"):
+	case h.isDescriptor():
 		return VMDK, fmt.Errorf("%w: the VMDK descriptor has external extents; convert it to a single file first", ErrUnsafe)
 	case h.at(0, "vhdxfile"):
 		return VHDX, nil
@@ -66,7 +68,7 @@ func detect(h head) (string, error) {
 		magic, what string
 	}{
 		{0, "\x1f\x8b", "gzip"}, {0, "\xfd7zXZ\x00", "xz"}, {0, "\x28\xb5\x2f\xfd", "zstd"}, {0, "BZh", "bzip2"},
-		{0, "PK\x03\x04", "zip"}, {257, "ustar", "tar"},
+		{0, "PK\x03\x04", "zip"}, {0, "\x89LZO", "lzop"}, {0, vma.Magic, "vma"}, {257, "ustar", "tar"},
 	} {
 		if h.at(p.offset, p.magic) {
 			return Raw, fmt.Errorf("%w: the file is packed with %s; unpack it first", ErrFormat, p.what)

@@ -1,7 +1,7 @@
 // Package image reads and writes disk image files with qemu-img: their format, their disk size, and their content as a
 // raw file. It unpacks the disks of OVA appliances. It trusts no file: it refuses an image that refers to another file
-// before qemu-img opens it, and an appliance that is more than a descriptor with disks beside it. It never downloads
-// or stores images.
+// before qemu-img opens it, and an appliance that is more than a descriptor with disks beside it. Only Opener,
+// which is for a user's own files, follows references. The package never downloads or stores images.
 package image
 
 import (

@@ -83,17 +83,17 @@ func Unpack(ctx context.Context, ova, dir string, progress func(done, total int6
 
 // appliance is the table of contents of an OVA.
 type appliance struct {
-	disks []packedDisk
-	files map[string]int64 // sizes
-	sums  map[string]sum   // of the manifest
-	size  int64            // of all disks' files
+	descriptor []byte
+	disks      []packedDisk
+	files      map[string]int64 // sizes
+	sums       map[string]sum   // of the manifest
+	size       int64            // of all disks' files
 }
 
 // readAppliance reads the descriptor and the manifest, and skips everything else.
 func readAppliance(f *os.File) (*appliance, error) {
 	a := &appliance{files: map[string]int64{}}
 	var descriptor string
-	var content []byte
 	var sums []sum
 	err := members(f, func(name string, size int64, r io.Reader) error {
 		if strings.HasPrefix(name, "._") {
@@ -112,7 +112,7 @@ func readAppliance(f *os.File) (*appliance, error) {
 			if err != nil {
 				return err
 			}
-			content = text
+			a.descriptor = text
 			a.disks, err = readOVF(text)
 			return err
 		case strings.EqualFold(filepath.Ext(name), ".mf"):
@@ -144,7 +144,7 @@ func readAppliance(f *os.File) (*appliance, error) {
 	if err := a.assign(sums); err != nil {
 		return nil, err
 	}
-	return a, a.verify(descriptor, bytes.NewReader(content))
+	return a, a.verify(descriptor, bytes.NewReader(a.descriptor))
 }
 
 // resolve returns the name of the file that a descriptor or a manifest refers to. References are URIs (DSP0243), but
