@@ -1,6 +1,10 @@
 package fsm
 
-import "strings"
+import (
+	"errors"
+	"strings"
+	"time"
+)
 
 // CertificateID is "cert-" and the UUID in the certificate's ARN.
 type CertificateID string
@@ -46,6 +50,7 @@ type Certificate struct {
 	Failures       int    `cbor:"23,keyasint,omitempty"` // consecutive failed ACME orders
 	Reason         string `cbor:"24,keyasint,omitempty"` // ACM's reason of a failed request or renewal
 	Method         string `cbor:"25,keyasint,omitempty"` // of validation: DNS or EMAIL
+	RetryAfter     int64  `cbor:"26,keyasint,omitempty"` // seconds after a failed order, as the CA has asked
 }
 
 // SealContext returns the context that binds the sealed key to this certificate.
@@ -144,4 +149,13 @@ func ReadTLSCertificate(d *Draft, account AccountID, arn string) (TLSCertificate
 	Certificates.Read(d, CertificateIDOf(arn))
 	serverCertificates.Read(d, keyOfCert(account, lastSegment(arn)))
 	return TLSCertificateOf(d.View(), account, arn)
+}
+
+// RetryAfter returns the seconds that an ACME CA has asked to wait after a failure, or 0.
+func RetryAfter(v *View, failure error) int64 {
+	var limited interface{ RetryAfter() time.Duration }
+	if !errors.As(failure, &limited) || !LevelReached(v, 4) {
+		return 0
+	}
+	return int64(limited.RetryAfter().Seconds())
 }

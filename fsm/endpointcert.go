@@ -34,6 +34,7 @@ type ACMEAccount struct {
 	Cause     string `cbor:"9,keyasint,omitempty"`
 	// Challenges are those of the running order. They are replicated because the CA may ask any node.
 	Challenges []ACMEChallenge `cbor:"10,keyasint,omitempty"`
+	RetryAfter int64           `cbor:"11,keyasint,omitempty"` // seconds after FailedAt, as the CA has asked
 }
 
 // ACMEChallenge is the response to a challenge.

@@ -15,8 +15,8 @@ const (
 	maxOIDCKeys        = 64 << 10
 )
 
-// OIDCProvider is an OpenID Connect identity provider of an account. An operator records its signing keys: Hive never
-// fetches anything from the provider.
+// OIDCProvider is an OpenID Connect identity provider of an account. An operator records its signing keys, or
+// makes it an AllowedIssuer.
 type OIDCProvider struct {
 	Meta
 	Account     AccountID `cbor:"1,keyasint"`

@@ -14,6 +14,8 @@ type SSOProvider struct {
 	GroupsClaim  string       `cbor:"6,keyasint"`
 	CA           string       `cbor:"7,keyasint,omitempty"` // PEM; trusted besides the system's CAs
 	Mappings     []SSOMapping `cbor:"8,keyasint,omitempty"`
+	// CLISecret is public: Google requires it even of a client that cannot keep it.
+	CLISecret string `cbor:"9,keyasint,omitempty"`
 }
 
 // SSOMapping lets the members of a provider's group assume a role. It has the role's ID, so it does not apply to a
@@ -32,3 +34,12 @@ var SSOProviders = NewTable(Schema[string, SSOProvider]{Name: "sso-provider"})
 func SSOPrincipal(account AccountID) OIDCProvider {
 	return OIDCProvider{Account: account, URL: "sso.hive.internal"}
 }
+
+// AllowedIssuer is an OpenID Connect issuer from which nodes may fetch the keys for accounts' providers.
+type AllowedIssuer struct {
+	Meta
+	CA string `cbor:"1,keyasint,omitempty"` // PEM; trusted besides the system's CAs
+}
+
+// AllowedIssuers has them by their URLs.
+var AllowedIssuers = NewTable(Schema[string, AllowedIssuer]{Name: "allowed-issuer"})

@@ -69,7 +69,7 @@ func (n *Node) newIdentity() *identity {
 		Control: leaseReads{n.control}, Sealer: n.box, Denied: n.auditDeniedSignIn, Clock: n.clock.Now, Log: n.log,
 	}
 	a.tokens = sts.New(sts.Config{
-		Region: n.cfg.Region, SSO: a.sso.Identify,
+		Region: n.cfg.Region, SSO: a.sso.Identify, IssuerKeys: a.sso.IssuerKeys,
 		Group: n.control, Sealer: n.box, Authorizer: a.authorizer, MFA: a.users.VerifyMFA,
 		Clock: n.clock.Now, Rand: rand.Reader, Log: n.log,
 	})

@@ -140,6 +140,7 @@ func (p platform) services(extra []func(service.Env) service.Definition) []servi
 	zones.ClusterName = func(v *fsm.View) string { return p.tuning(v).EndpointName }
 	certificates := acm.New(acm.Config{
 		Env: env, Order: p.acme.Order, Policy: func(v *fsm.View) acm.Policy { return p.tuning(v) },
+		RenewalAdvised: p.acme.RenewalAdvised,
 	})
 	host := managed.Host{
 		Compute: compute.Handlers, S3: p.objects.Handlers(), Delegate: p.who.tokens.Delegate, ClusterCA: p.clusterCA,

@@ -31,7 +31,10 @@ func (n *Node) serveLoginInfo(w http.ResponseWriter, _ *http.Request) {
 			info.CA += pki.Encode(cert.Root)
 		}
 		if p, _ := fsm.SSOProviders.Get(v, fsm.Singleton); p.CLIClientID != "" {
-			info.SSO = &login.Provider{Issuer: p.Issuer, ClientID: p.CLIClientID, Scopes: p.Scopes, CA: p.CA}
+			info.SSO = &login.Provider{
+				Issuer: p.Issuer, ClientID: p.CLIClientID, ClientSecret: p.CLISecret, Scopes: p.Scopes, CA: p.CA,
+				GroupsClaim: p.GroupsClaim,
+			}
 		}
 		return nil
 	})

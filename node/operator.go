@@ -32,6 +32,7 @@ func (d *daemon) newOperators() *operator.Service {
 		Trail:    d.trail, Providers: d.who.users, Tenants: d.tenants, Events: d.events.credentials,
 		Meters: func() (operator.Meters, error) { return d.objectService() }, ImportKey: d.who.users.ImportKey,
 		RegisterACME: d.acme.Register, ProbeSSO: sso.Probe,
+		ProbeIssuer: func(ctx context.Context, url, ca string) error { _, err := sso.FetchKeys(ctx, url, ca); return err },
 		SSORedirect: func() string { return d.consoleURL() + console.SSORedirectPath },
 		TestTarget:  d.notify.test, Replication: replication{d.Node},
 		CheckFloating: d.checkFloatingAddress, Usage: d.ledger.Count, Shutdown: d.shutdown, TestAlerts: d.alerts.Test,

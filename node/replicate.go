@@ -19,6 +19,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/pki"
 	"hive/node/cluster"
 	"hive/s3"
 	"hive/s3/replicate"
@@ -152,7 +153,7 @@ func (n *Node) dialTarget(t fsm.ReplicationTarget) (*replicate.Client, error) {
 	}
 	if t.CA != "" {
 		roots := x509.NewCertPool()
-		if !roots.AppendCertsFromPEM([]byte(t.CA)) {
+		if !pki.AddCAs(roots, t.CA) {
 			return nil, errors.New("the CA of the replication target is not a valid certificate")
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}

@@ -2,13 +2,14 @@
 # Usage: release.sh DIR. Writes an archive, a .deb, a .rpm and a container image for each architecture to DIR, with
 # SHA256SUMS, the list of all modules in the binary (CycloneDX) and the source. The source has the web console built, so
 # that `make build` needs no Node.js there. The same commit always gives the same bytes.
+# The clients for macOS and Windows have only the commands that sign in.
 #
 # ARCHS and KINDS limit the work: ARCHS=amd64 KINDS=tar release.sh DIR.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 out=${1:?usage: release.sh DIR}
 read -ra archs <<<"${ARCHS:-amd64 arm64}"
-read -ra kinds <<<"${KINDS:-tar deb rpm oci sbom source}"
+read -ra kinds <<<"${KINDS:-tar deb rpm oci sbom client source}"
 version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' node/cluster/node.go)
 # All dates are the commit's, so that they do not depend on the day of the build.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
@@ -68,6 +69,11 @@ for arch in "${archs[@]}"; do
       sbom)
         tool cyclonedx-gomod bin -json -noserial -version "v$version" -output "$work/sbom" "$tree/bin/hive"
         sed "s|\"timestamp\": \"[^\"]*\"|\"timestamp\": \"$date\"|" "$work/sbom" >"$out/hive-$version-linux-$arch.cdx.json"
+        ;;
+      client)
+        GOOS=darwin GOARCH=$arch packaging/client.sh "$out/hive-client-$version-darwin-$arch" "$version"
+        GOOS=windows GOARCH=$arch packaging/client.sh "$out/hive-client-$version-windows-$arch.exe" "$version"
+        cp "$tree/share/doc/hive/copyright" "$out/hive-client-$version-copyright.txt"
         ;;
       source) ;; # once for all architectures, below
       *) echo "release.sh: unknown package format: $kind" >&2; exit 2 ;;

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"hash"
 	"io"
 	"iter"
 	"reflect"
@@ -154,6 +155,12 @@ func (im Import) Put(ctx context.Context, o ImportObject, body io.Reader) error 
 
 // IsStorageClass reports whether Hive has a storage class. Objects of others, such as MinIO's tiers, become STANDARD.
 func IsStorageClass(class types.StorageClass) bool { return checkClass(class) == nil }
+
+// NewChecksum returns the hash of a checksum algorithm, or the default one if that is unknown.
+func NewChecksum(name types.ChecksumAlgorithm) hash.Hash {
+	known, _ := algorithmNamed(name)
+	return cmp.Or(known, defaultSum).new()
+}
 
 func importError(err error) error {
 	switch {

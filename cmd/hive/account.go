@@ -328,7 +328,7 @@ func accountOIDCKeysCommand() *cli.Command {
 	var dir, provider, file string
 	return &cli.Command{
 		Name: "oidc-keys", Usage: "import the signing keys of an OpenID Connect provider", ArgsUsage: "ACCOUNT",
-		Description: `AssumeRoleWithWebIdentity verifies tokens with these keys; Hive never fetches them from the
+		Description: `AssumeRoleWithWebIdentity verifies tokens with these keys, unless "hive issuer allow" covers the
 provider. The file is the provider's JSON Web Key Set (see its jwks_uri). Import it again when
 the provider rotates its keys.
 

@@ -40,14 +40,6 @@ func (e awsEnv) exports(indent string) string {
 	return b.String()
 }
 
-// shellQuote quotes a word if a shell would otherwise change it.
-func shellQuote(s string) string {
-	if s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@%+=") == "" {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
 // holdsNode returns an error if the directory was not made by init or join.
 func holdsNode(dir string) error {
 	_, err := nodedir.Dir(dir).LoadConfig()

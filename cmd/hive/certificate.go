@@ -226,12 +226,12 @@ func readSmallText(path string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	raw, err := io.ReadAll(io.LimitReader(f, pki.MaxPEM+1))
+	raw, err := io.ReadAll(io.LimitReader(f, pki.MaxBundle+1))
 	if err != nil {
 		return "", err
 	}
-	if len(raw) > pki.MaxPEM {
-		return "", fmt.Errorf("%s is larger than %d KiB", path, pki.MaxPEM>>10)
+	if len(raw) > pki.MaxBundle {
+		return "", fmt.Errorf("%s is larger than %d KiB", path, pki.MaxBundle>>10)
 	}
 	raw, err = textfile.Decode(raw)
 	text := strings.TrimSpace(string(raw))

@@ -16,7 +16,6 @@ import (
 	"hive/internal/awsprofile"
 	"hive/internal/login"
 	"hive/internal/textfile"
-	"hive/node/cluster"
 )
 
 func loginCommand() *cli.Command {
@@ -108,7 +107,7 @@ func verifyCluster(c *cli.Context, current awsprofile.Settings) (none login.Clus
 	if endpoint == "" {
 		return none, usagef("`hive login` requires the cluster's URL, such as https://cloud.example.com:9999")
 	}
-	if endpoint, err = login.ParseEndpoint(endpoint, cluster.APIPort); err != nil {
+	if endpoint, err = login.ParseEndpoint(endpoint, apiPort); err != nil {
 		return none, usagef("%v", err)
 	}
 	known := os.Getenv("AWS_CA_BUNDLE")

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,13 +72,23 @@ func signInAtProvider(c *cli.Context, provider login.Provider) (login.Tokens, er
 	}
 	return provider.SignInWithBrowser(c.Context, c.Int("redirect-port"), func(url string) {
 		fmt.Fprintf(c.App.ErrWriter, "Sign in with a browser on this computer:\n  %s\n", url)
-		if os.Getenv("DISPLAY")+os.Getenv("WAYLAND_DISPLAY") == "" || !strings.HasPrefix(url, "https://") {
-			return
-		}
-		if err := exec.Command("xdg-open", url).Start(); err != nil {
+		if err := openBrowser(url); err != nil {
 			outputOf(c).say("hive: cannot open a browser: %v", err)
 		}
 	})
+}
+
+func openBrowser(url string) error {
+	switch {
+	case !strings.HasPrefix(url, "https://"):
+	case runtime.GOOS == "darwin":
+		return exec.Command("open", url).Start()
+	case runtime.GOOS == "windows":
+		return exec.Command("rundll32", "url.dll,FileProtocolHandler", url).Start()
+	case os.Getenv("DISPLAY")+os.Getenv("WAYLAND_DISPLAY") != "":
+		return exec.Command("xdg-open", url).Start()
+	}
+	return nil
 }
 
 // chooseRole selects a role by name or ARN, and asks if more than one matches.

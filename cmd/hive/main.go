@@ -16,8 +16,6 @@ import (
 	"github.com/aws/smithy-go"
 	"github.com/urfave/cli/v2"
 	_ "golang.org/x/crypto/x509roots/fallback" // public CAs where the system has none, as in the container image
-
-	"hive/node/cluster"
 )
 
 // Exit codes.
@@ -56,7 +54,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	out := output{json: wantsJSON(args), out: stdout, err: stderr}
 	out.fail(err)
 	var usage usageError
-	if errors.As(err, &usage) || errors.Is(err, cluster.ErrBadInput) {
+	if errors.As(err, &usage) || isBadInput(err) {
 		return exitUsage
 	}
 	return exitFailure
@@ -64,40 +62,15 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 
 func newApp() *cli.App {
 	app := &cli.App{
-		Name:  "hive",
-		Usage: "an AWS-compatible private cloud on your own hosts",
-		Description: `Try it on this host:
-  hive dev start
-  eval "$(hive dev env)"
-  hive aws s3 mb s3://first
-
-Create a three-node cluster:
-  first host:   hive init --region ap-southeast-2 --node node1 --nodes 3
-  other hosts:  the join command printed by hive init
-  any host:     hive status
-
-Every command accepts --help and --output json.`,
-		Version:              cluster.Version,
+		Name:                 "hive",
+		Usage:                "an AWS-compatible private cloud on your own hosts",
+		Description:          description,
+		Version:              version,
 		EnableBashCompletion: true,
 		ExitErrHandler:       func(*cli.Context, error) {},
 		OnUsageError:         onUsageError,
 		Action:               chooseCommand,
-		Commands: []*cli.Command{
-			devCommand(), setupCommand(), initCommand(), joinCommand(), adminCommand(), tokenCommand(),
-			startCommand(), runCommand(), stopCommand(), configCommand(), clusterCommand(), nodeCommand(), raftCommand(),
-			indexCommand(),
-			upgradeCommand(), backupCommand(), recoverCommand(), statusCommand(), alertCommand(), doctorCommand(), topCommand(),
-			metricsCommand(), eventsCommand(), logLevelCommand(), debugCommand(),
-			instanceCommand(), imageCommand(), volumeCommand(), isoCommand(), rdsCommand(),
-			s3Command(), diskCommand(), placementCommand(), scrubCommand(), unreadableCommand(),
-			replicationCommand(), replicationTargetCommand(), notificationTargetCommand(),
-			networkCommand(),
-			accountCommand(), awsCommand(), consoleCommand(), auditCommand(), keyCommand(), kmsCommand(),
-			loginCommand(), ssoCommand(), certificateCommand(),
-			completionCommand(), versionCommand(), manualCommand(), execGuestCommand(), keepLeasesCommand(),
-			databaseAgentCommand(),
-			runProxyCommand(),
-		},
+		Commands:             commands(),
 	}
 	complete(app.Commands)
 	return app

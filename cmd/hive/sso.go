@@ -83,8 +83,9 @@ Examples:
 			&cli.StringFlag{Name: "client-id", Usage: "client `ID` of the console"},
 			&cli.StringFlag{Name: "client-secret-file", Usage: "`FILE` with the console's client secret"},
 			&cli.StringFlag{Name: "cli-client-id", Usage: "client `ID` of the CLI (default: --client-id, if it has no secret)"},
+			&cli.StringFlag{Name: "cli-client-secret-file", Usage: "`FILE` with a desktop client's secret, which becomes public"},
 			&cli.StringSliceFlag{Name: "scope", Usage: "`SCOPE` to request (default: email, profile, groups, offline_access)"},
-			&cli.StringFlag{Name: "groups-claim", Value: "groups", Usage: "ID token `CLAIM` that lists a user's groups"},
+			&cli.StringFlag{Name: "groups-claim", Value: "groups", Usage: "`CLAIM` that lists a user's groups"},
 			&cli.StringFlag{Name: "ca-file", Usage: "`FILE` with the provider's private CA"},
 			dirFlag(&o.dir),
 		},
@@ -114,7 +115,11 @@ func (o *ssoOptions) configure(c *cli.Context) error {
 	if in.Issuer == "" || in.ClientID == "" {
 		return usagef("--issuer and --client-id are required: see `hive sso configure --help`")
 	}
-	if err := readFlagFiles(c, map[string]*string{"client-secret-file": &in.ClientSecret, "ca-file": &in.CA}); err != nil {
+	if in.CLIClientID == old.CLIClientID {
+		in.CLISecret = old.CLISecret
+	}
+	files := map[string]*string{"client-secret-file": &in.ClientSecret, "cli-client-secret-file": &in.CLISecret, "ca-file": &in.CA}
+	if err := readFlagFiles(c, files); err != nil {
 		return err
 	}
 	return o.call(c, "PUT", "", in)

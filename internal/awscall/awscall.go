@@ -29,6 +29,7 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"hive/internal/pki"
 	"hive/internal/textfile"
 )
 
@@ -93,7 +94,7 @@ func New(cfg Config) (*Client, error) {
 			return nil, fmt.Errorf("CA bundle: %w", err)
 		}
 		roots := x509.NewCertPool()
-		if !roots.AppendCertsFromPEM(pem) {
+		if !pki.AddCAs(roots, string(pem)) {
 			return nil, fmt.Errorf("CA bundle %s contains no certificate", cfg.CAFile)
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}

@@ -15,6 +15,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"hive/internal/pki"
 )
 
 // InfoPath is where the API serves Info, without authentication.
@@ -52,7 +54,7 @@ func ParseEndpoint(text, defaultPort string) (string, error) {
 // trusting returns a TLS configuration that trusts only the CAs in a PEM bundle.
 func trusting(bundle string) *tls.Config {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(bundle))
+	pki.AddCAs(roots, bundle)
 	return &tls.Config{RootCAs: roots}
 }
 

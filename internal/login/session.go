@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -54,7 +53,8 @@ func (c Cluster) Assume(ctx context.Context, tokens Tokens, role string) (*Sessi
 func (s *Session) assume(ctx context.Context, bundle string) error {
 	c := Cluster{Info: Info{Region: s.Region}, Endpoint: s.Endpoint, Bundle: bundle}
 	out, err := c.sts(nil).AssumeRoleWithWebIdentity(ctx, &sts.AssumeRoleWithWebIdentityInput{
-		RoleArn: &s.Role, WebIdentityToken: &s.Tokens.ID, RoleSessionName: aws.String("hive-login"),
+		RoleArn: &s.Role, WebIdentityToken: new(s.Tokens.Proof(s.Provider.GroupsClaim)),
+		RoleSessionName: aws.String("hive-login"),
 	})
 	if err != nil {
 		return fmt.Errorf("cannot assume %s: %w", s.Role, shorten(err))
@@ -177,13 +177,10 @@ func locked(path string, fn func() error) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(path))
+	lock, err := lockDirectory(filepath.Dir(path))
 	if err != nil {
-		return err
+		return fmt.Errorf("cannot lock %s: %w", filepath.Dir(path), err)
 	}
-	defer dir.Close()
-	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX); err != nil {
-		return fmt.Errorf("cannot lock %s: %w", dir.Name(), err)
-	}
+	defer lock.Close()
 	return fn()
 }

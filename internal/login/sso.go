@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -30,16 +32,40 @@ type Roles struct {
 
 // Provider is the OpenID Connect provider with the CLI's public client.
 type Provider struct {
-	Issuer   string   `json:"issuer"`
-	ClientID string   `json:"client_id"`
-	Scopes   []string `json:"scopes"`
-	CA       string   `json:"ca,omitempty"` // PEM
+	Issuer       string   `json:"issuer"`
+	ClientID     string   `json:"client_id"`
+	Scopes       []string `json:"scopes"`
+	CA           string   `json:"ca,omitempty"`            // PEM
+	ClientSecret string   `json:"client_secret,omitempty"` // which Google requires of public clients too
+	GroupsClaim  string   `json:"groups_claim,omitempty"`
 }
 
 // Tokens are the result of a sign-in.
 type Tokens struct {
 	ID      string `json:"id_token"`
 	Refresh string `json:"refresh_token,omitempty"`
+	Access  string `json:"access_token,omitempty"`
+}
+
+// proofSeparator cannot occur in an ID token.
+const proofSeparator = "~"
+
+// Proof returns what the cluster gets: the ID token, and the access token only if it must ask UserInfo for the groups.
+func (t Tokens) Proof(groupsClaim string) string {
+	_, rest, _ := strings.Cut(t.ID, ".")
+	encoded, _, _ := strings.Cut(rest, ".")
+	payload, err := base64.RawURLEncoding.DecodeString(encoded)
+	var claims map[string]json.RawMessage
+	if err != nil || json.Unmarshal(payload, &claims) != nil || groupsClaim == "" || claims[groupsClaim] != nil {
+		return t.ID
+	}
+	return t.ID + proofSeparator + t.Access
+}
+
+// ParseProof is the inverse of Proof. It verifies nothing.
+func ParseProof(proof string) (t Tokens) {
+	t.ID, t.Access, _ = strings.Cut(proof, proofSeparator)
+	return t
 }
 
 const signInTimeout = 10 * time.Minute
@@ -60,7 +86,7 @@ func (p Provider) discover(ctx context.Context) (context.Context, *client, error
 	endpoint := provider.Endpoint()
 	endpoint.AuthStyle = oauth2.AuthStyleInParams
 	return ctx, &client{
-		Config:   oauth2.Config{ClientID: p.ClientID, Scopes: p.Scopes, Endpoint: endpoint},
+		Config:   oauth2.Config{ClientID: p.ClientID, ClientSecret: p.ClientSecret, Scopes: p.Scopes, Endpoint: endpoint},
 		verifier: provider.Verifier(&oidc.Config{ClientID: p.ClientID}),
 	}, nil
 }
@@ -73,7 +99,7 @@ func tokensOf(token *oauth2.Token, err error) (Tokens, error) {
 	if !ok {
 		return Tokens{}, errors.New("the identity provider returned no ID token")
 	}
-	return Tokens{ID: id, Refresh: token.RefreshToken}, nil
+	return Tokens{ID: id, Refresh: token.RefreshToken, Access: token.AccessToken}, nil
 }
 
 // SignInWithDevice runs the device flow (RFC 8628), for a host without a browser.
@@ -170,7 +196,7 @@ func (c Cluster) Roles(ctx context.Context, tokens Tokens) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("Authorization", "Bearer "+tokens.ID)
+	req.Header.Set("Authorization", "Bearer "+tokens.Proof(c.SSO.GroupsClaim))
 	resp, err := httpClient(trusting(c.Bundle)).Do(req)
 	if err != nil {
 		return nil, err

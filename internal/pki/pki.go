@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// MaxPEM is the size limit of a chain, a key or a set of CAs, in bytes.
+// MaxPEM is the size limit of a chain or a key, in bytes.
 const MaxPEM = 64 << 10
 
 // Fingerprint returns "sha256:" and the hash of a certificate's DER in hexadecimal.
@@ -27,53 +27,6 @@ func Fingerprint(der []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum
 // Encode returns a certificate in PEM.
 func Encode(der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-}
-
-// normalize repairs PEM that was indented, or concatenated without line breaks.
-func normalize(text string) []byte {
-	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n", "-----BEGIN", "\n-----BEGIN").Replace(text), "\n")
-	for i, line := range lines {
-		lines[i] = strings.TrimSpace(line)
-	}
-	return []byte(strings.Join(lines, "\n"))
-}
-
-// parse returns the certificates in PEM text, and ignores other blocks.
-func parse(text string) (certs []*x509.Certificate, err error) {
-	if len(text) > MaxPEM {
-		return nil, fmt.Errorf("larger than %d KiB", MaxPEM>>10)
-	}
-	for block, rest := pem.Decode(normalize(text)); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			cert, err := x509.ParseCertificate(block.Bytes)
-			if err != nil {
-				return nil, err
-			}
-			certs = append(certs, cert)
-		}
-	}
-	switch {
-	case len(certs) < strings.Count(text, "BEGIN CERTIFICATE-"):
-		return nil, errors.New("a PEM block is damaged or truncated")
-	case len(certs) == 0:
-		return nil, errors.New("no PEM certificate found: convert DER with `openssl x509`, or PFX with `openssl pkcs12`")
-	}
-	return certs, nil
-}
-
-// CleanCAs validates optional CAs and returns only their certificates, because a file may also contain a private key.
-func CleanCAs(text string) (cleaned string, err error) {
-	if text == "" {
-		return "", nil
-	}
-	certs, err := parse(text)
-	if err != nil {
-		return "", fmt.Errorf("invalid CA file: %w", err)
-	}
-	for _, cert := range certs {
-		cleaned += Encode(cert.Raw)
-	}
-	return cleaned, nil
 }
 
 // roots returns the system's CAs and further ones.
@@ -118,9 +71,9 @@ func (b Bundle) Verify(host string, now time.Time) (v Verified, err error) {
 		return v, fmt.Errorf("the certificate does not cover %s: its subject alternative names are %q", host, leaf.DNSNames)
 	}
 	if b.CA != "" {
-		cas, err := parse(b.CA)
+		cas, err := parseCAs(b.CA)
 		if err != nil {
-			return v, fmt.Errorf("invalid CA file: %w", err)
+			return v, err
 		}
 		certs = append(certs, cas...)
 	}

@@ -2,10 +2,12 @@ package pki_test
 
 import (
 	"bytes"
+	"encoding/pem"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +51,19 @@ func TestVerify(t *testing.T) {
 	}
 	if _, err := (pki.Bundle{Chain: leaf.PEM + cas, Key: key}).Verify("cloud.test", leaf.NotBefore.Add(-1)); err == nil {
 		t.Error("a certificate was accepted before it is valid")
+	}
+	block, _ := pem.Decode([]byte(root.PEM))
+	withPurposes := func(tag string) string { // a list with serverAuth
+		purposes := "\x30\x0c" + tag + "\x0a\x06\x08\x2b\x06\x01\x05\x05\x07\x03\x01"
+		return string(pem.EncodeToMemory(&pem.Block{Type: "TRUSTED CERTIFICATE", Bytes: []byte(string(block.Bytes) + purposes)}))
+	}
+	for text, copies := range map[string]int{
+		strings.Repeat(root.PEM, 400): 400, withPurposes("\x30") + root.PEM: 2, withPurposes("\xa0") + root.PEM: 1,
+		strings.ReplaceAll(root.PEM, "\n", " "): 1, strconv.Quote(root.PEM): 1,
+	} {
+		if cleaned, err := pki.CleanCAs(text); err != nil || cleaned != strings.Repeat(root.PEM, copies) {
+			t.Errorf("CleanCAs(%.50q): %d bytes, %v; want %d certificates", text, len(cleaned), err, copies)
+		}
 	}
 	if cleaned, err := pki.CleanCAs(root.KeyPEM + root.PEM); err != nil || cleaned != root.PEM {
 		t.Errorf("CleanCAs: %q, %v", cleaned, err)

@@ -33,9 +33,10 @@ type Manager struct {
 	Control Control
 	Sealer  cluster.Sealer
 	// Names returns the cluster's name followed by the wildcards below it, or nothing if it has no name.
-	Names func() []string
-	Clock func() time.Time
-	Log   *slog.Logger
+	Names  func() []string
+	Clock  func() time.Time
+	Log    *slog.Logger
+	advice adviceCache
 }
 
 const (
@@ -47,7 +48,7 @@ var errReconfigured = errors.New("the ACME configuration changed during the orde
 
 // Renew orders a certificate if one is due, and records the outcome. The leader calls it regularly.
 func (m *Manager) Renew(ctx context.Context) error {
-	account, names, err := m.due()
+	account, names, err := m.due(ctx)
 	if err != nil || len(names) == 0 {
 		return err
 	}
@@ -56,7 +57,7 @@ func (m *Manager) Renew(ctx context.Context) error {
 		return ctx.Err() // the next leader starts over
 	}
 	return errors.Join(failure, m.update(ctx, account, func(d *fsm.Draft, a *fsm.ACMEAccount) {
-		a.Challenges = nil
+		a.Challenges, a.RetryAfter = nil, fsm.RetryAfter(d.View(), failure)
 		if failure != nil {
 			cause := failure.Error()
 			a.Failures, a.FailedAt = a.Failures+1, m.Clock().Unix()
@@ -70,7 +71,7 @@ func (m *Manager) Renew(ctx context.Context) error {
 }
 
 // due returns the names to order now, if any.
-func (m *Manager) due() (account fsm.ACMEAccount, names []string, err error) {
+func (m *Manager) due(ctx context.Context) (account fsm.ACMEAccount, names []string, err error) {
 	var cert fsm.EndpointCertificate
 	err = m.Control.View(func(v *fsm.View) error {
 		if !fsm.InStandby(v) {
@@ -90,7 +91,7 @@ func (m *Manager) due() (account fsm.ACMEAccount, names []string, err error) {
 		return account, names, nil
 	}
 	leaf, err := x509.ParseCertificate(cert.Chain[0])
-	if err != nil || sufficient(leaf, names, now) {
+	if err != nil || sufficient(leaf, names, now) && !m.RenewalAdvised(ctx, leaf) {
 		return account, nil, err
 	}
 	return account, names, nil
@@ -99,7 +100,8 @@ func (m *Manager) due() (account fsm.ACMEAccount, names []string, err error) {
 // backingOff spaces failed orders from 5 minutes to about 5 hours apart, to stay within CAs' rate limits. A failure
 // that a wrong clock dated far in the future does not block renewal.
 func backingOff(a fsm.ACMEAccount, now time.Time) bool {
-	return a.Failures > 0 && now.Sub(time.Unix(a.FailedAt, 0)).Abs() < 5*time.Minute<<min(a.Failures-1, 6)
+	return a.Failures > 0 && now.Sub(time.Unix(a.FailedAt, 0)).Abs() <
+		max(5*time.Minute<<min(a.Failures-1, 6), time.Duration(a.RetryAfter)*time.Second)
 }
 
 // sufficient reports whether a certificate has all names and more than a third of its lifetime left.
@@ -115,8 +117,18 @@ func (m *Manager) order(ctx context.Context, a fsm.ACMEAccount, names []string) 
 	if err != nil {
 		return none, err
 	}
+	var old *x509.Certificate
+	err = m.Control.View(func(v *fsm.View) (err error) {
+		if current, ok := fsm.EndpointCertificates.Get(v, fsm.Singleton); ok && a.Failures == 0 && a.Request == "" {
+			old, err = x509.ParseCertificate(current.Chain[0])
+		}
+		return err
+	})
+	if err != nil {
+		return none, err
+	}
 	s := solver{m, a}
-	chain, err := m.obtain(ctx, a, request{names, key.Signer, map[string]acmez.Solver{s.challengeType(): s}})
+	chain, err := m.obtain(ctx, a, request{names, key.Signer, map[string]acmez.Solver{s.challengeType(): s}, old})
 	if err != nil {
 		return none, err
 	}
@@ -139,6 +151,8 @@ type request struct {
 	names   []string
 	key     crypto.Signer
 	solvers map[string]acmez.Solver
+	// replaces exempts a renewal from rate limits. A retry omits it, in case that was what the CA refused.
+	replaces *x509.Certificate
 }
 
 // obtain runs an order, and returns the certificate with its chain in PEM.
@@ -152,14 +166,37 @@ func (m *Manager) obtain(ctx context.Context, a fsm.ACMEAccount, r request) (str
 	}
 	account := acme.Account{Status: acme.StatusValid, Location: a.URL, PrivateKey: accountKey.Signer}
 	client := acmez.Client{Client: newClient(a), ChallengeSolvers: r.solvers}
-	chains, err := client.ObtainCertificateForSANs(ctx, account, r.key, r.names)
+	limit := &rateLimit{next: client.HTTPClient.Transport}
+	client.HTTPClient.Transport = limit
+	parameters, err := m.parameters(account, r)
 	if err != nil {
 		return "", err
+	}
+	chains, err := client.ObtainCertificate(ctx, parameters)
+	if err != nil {
+		return "", limit.annotate(err)
 	}
 	if len(chains) == 0 {
 		return "", errors.New("the CA returned no certificate")
 	}
 	return string(chains[0].ChainPEM), nil
+}
+
+func (m *Manager) parameters(account acme.Account, r request) (acmez.OrderParameters, error) {
+	// Let's Encrypt rejects a name that a wildcard of the same order covers.
+	names := slices.DeleteFunc(slices.Clone(r.names), func(name string) bool {
+		label, parent, _ := strings.Cut(name, ".")
+		return label != "*" && slices.Contains(r.names, "*."+parent)
+	})
+	csr, err := acmez.NewCSR(r.key, names)
+	if err != nil {
+		return acmez.OrderParameters{}, err
+	}
+	out, err := acmez.OrderParametersFromCSR(account, csr)
+	if r.replaces != nil && !m.advice.get(r.replaces).renewAt.IsZero() {
+		out.Replaces = r.replaces
+	}
+	return out, err
 }
 
 // update changes the account, unless an operator has replaced or removed it since the order began.

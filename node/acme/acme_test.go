@@ -2,6 +2,7 @@ package acme
 
 import (
 	"errors"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -17,7 +18,7 @@ func TestWhenAnOrderIsDue(t *testing.T) {
 	failed := func(times int, ago time.Duration) fsm.ACMEAccount {
 		return fsm.ACMEAccount{Failures: times, FailedAt: now.Add(-ago).Unix()}
 	}
-	m := &Manager{
+	m := &Manager{Log: slog.New(slog.DiscardHandler),
 		Control: fsmtest.New(t, fsm.Control), Names: func() []string { return names }, Clock: func() time.Time { return now },
 	}
 	for name, c := range map[string]struct {
@@ -44,7 +45,7 @@ func TestWhenAnOrderIsDue(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, order, err := m.due(); err != nil || (len(order) > 0) != c.due {
+		if _, order, err := m.due(t.Context()); err != nil || (len(order) > 0) != c.due {
 			t.Errorf("%s: orders %v, %v", name, order, err)
 		}
 		if err := m.update(t.Context(), current, nil); !errors.Is(err, errReconfigured) {

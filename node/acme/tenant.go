@@ -3,6 +3,8 @@ package acme
 import (
 	"context"
 	"crypto"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 
 	"github.com/mholt/acmez/v3"
@@ -13,15 +15,21 @@ import (
 
 // Order obtains a certificate for names in an account's published zones, and returns it with its chain in PEM. The
 // caller must have checked that the names are the account's: the CA reuses the authorizations of earlier orders.
-func (m *Manager) Order(ctx context.Context, owner fsm.AccountID, names []string, key crypto.Signer) (string, error) {
+func (m *Manager) Order(ctx context.Context, x *fsm.Certificate, names []string, key crypto.Signer) (string, error) {
 	a, err := m.account()
 	if err != nil {
 		return "", err
 	}
-	solvers := map[string]acmez.Solver{acme.ChallengeTypeDNS01: zoneSolver{m, owner}}
-	chain, err := m.obtain(ctx, a, request{names, key, solvers})
+	solvers := map[string]acmez.Solver{acme.ChallengeTypeDNS01: zoneSolver{m, x.Account}}
+	var old *x509.Certificate
+	if block, _ := pem.Decode([]byte(x.Body)); block != nil && x.Failures == 0 {
+		if old, err = x509.ParseCertificate(block.Bytes); err != nil {
+			return "", err
+		}
+	}
+	chain, err := m.obtain(ctx, a, request{names, key, solvers, old})
 	return chain, errors.Join(err, m.decide(ctx, func(d *fsm.Draft) error {
-		fsm.CertificateOrders.Remove(d, owner)
+		fsm.CertificateOrders.Remove(d, x.Account)
 		return nil
 	}))
 }

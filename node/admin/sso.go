@@ -13,6 +13,8 @@ type SSO struct {
 	Mappings     []SSOMapping `json:"mappings"`               // only in responses
 	// KeepSecret requests the current client secret, if the issuer and the client stay the same.
 	KeepSecret bool `json:"keep_secret,omitempty"`
+	// CLISecret is handed to every workstation.
+	CLISecret string `json:"cli_client_secret,omitempty"`
 }
 
 // SSOMapping maps a provider's group to a role.
@@ -22,4 +24,10 @@ type SSOMapping struct {
 	Role    string `json:"role"`
 	// Policy requests a new role with this AWS managed policy.
 	Policy string `json:"policy,omitempty"`
+}
+
+// Issuer is an OpenID Connect issuer whose keys nodes fetch. All operations on /v1/issuers answer with a list of them.
+type Issuer struct {
+	URL string `json:"url"`
+	CA  string `json:"ca,omitempty"` // PEM; only in requests
 }

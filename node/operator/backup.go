@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/pki"
 	"hive/node/admin"
 )
 
@@ -206,7 +207,10 @@ func (o *Operator) backupPlace(in admin.BackupPlace) (out fsm.BackupPlace, err e
 		return out, errors.New("an S3 location requires a bucket, an access key ID and a secret access key")
 	}
 	out = fsm.BackupPlace{
-		Endpoint: strings.TrimSuffix(in.Endpoint, "/"), Bucket: in.Bucket, Region: in.Region, AccessKey: in.AccessKey, CA: in.CA,
+		Endpoint: strings.TrimSuffix(in.Endpoint, "/"), Bucket: in.Bucket, Region: in.Region, AccessKey: in.AccessKey,
+	}
+	if out.CA, err = pki.CleanCAs(in.CA); err != nil {
+		return out, err
 	}
 	if prefix := strings.Trim(in.Prefix, "/"); prefix != "" {
 		out.Prefix = prefix + "/"

@@ -129,7 +129,8 @@ type Config struct {
 	// RegisterACME creates an account at an ACME CA.
 	RegisterACME func(context.Context, admin.ACMERequest) (fsm.ACMEAccount, error)
 	// ProbeSSO checks an identity provider and returns the scopes to request from it.
-	ProbeSSO func(context.Context, fsm.SSOProvider) ([]string, error)
+	ProbeSSO    func(context.Context, fsm.SSOProvider) ([]string, error)
+	ProbeIssuer func(ctx context.Context, url, ca string) error
 	// SSORedirect returns the console's redirect URI.
 	SSORedirect func() string
 	// TestTarget sends a test message to a notification target, and returns why the target has not taken it.

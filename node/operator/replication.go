@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hive/fsm"
+	"hive/internal/pki"
 	"hive/node/admin"
 )
 
@@ -53,7 +54,7 @@ func (o *Operator) AddReplicationTarget(ctx context.Context, in admin.Replicatio
 			"expected a URL such as https://s3.eu-west-1.amazonaws.com or http://10.0.0.1:9999", in.Endpoint)
 	case in.AccessKey == "" || in.SecretKey == "":
 		return in, errors.New("an access key ID and a secret access key for the destination are required")
-	case in.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(in.CA)):
+	case in.CA != "" && !pki.AddCAs(x509.NewCertPool(), in.CA):
 		return in, errors.New("the CA file contains no PEM certificate")
 	}
 	if in.Account, err = o.targetAccount(in.Account); err != nil {

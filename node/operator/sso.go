@@ -28,7 +28,8 @@ func (o *Operator) SSO(ctx context.Context) (out admin.SSO, err error) {
 	err = o.cfg.Control.View(func(v *fsm.View) error {
 		p, _ := fsm.SSOProviders.Get(v, fsm.Singleton)
 		out = admin.SSO{
-			Issuer: p.Issuer, ClientID: p.ClientID, CLIClientID: p.CLIClientID, Scopes: p.Scopes, CA: p.CA,
+			Issuer: p.Issuer, ClientID: p.ClientID, CLIClientID: p.CLIClientID, CLISecret: p.CLISecret,
+			Scopes: p.Scopes, CA: p.CA,
 			GroupsClaim: p.GroupsClaim, RedirectURI: o.cfg.SSORedirect(), Mappings: []admin.SSOMapping{},
 		}
 		for _, m := range p.Mappings {
@@ -45,12 +46,12 @@ func (o *Operator) SSO(ctx context.Context) (out admin.SSO, err error) {
 func (o *Operator) ConfigureSSO(ctx context.Context, in admin.SSO) (none admin.SSO, err error) {
 	p := fsm.SSOProvider{
 		Issuer: in.Issuer, ClientID: in.ClientID, CLIClientID: in.CLIClientID, Scopes: in.Scopes,
-		GroupsClaim: cmp.Or(in.GroupsClaim, "groups"),
+		GroupsClaim: cmp.Or(in.GroupsClaim, "groups"), CLISecret: in.CLISecret,
 	}
 	if p.Issuer == "" || p.ClientID == "" {
 		return none, errors.New("an issuer and a client ID are required")
 	}
-	if len(p.Issuer+p.ClientID+p.CLIClientID+p.GroupsClaim+in.ClientSecret+strings.Join(p.Scopes, " ")) > maxSSOSettings {
+	if len(p.Issuer+p.ClientID+p.CLIClientID+p.GroupsClaim+p.CLISecret+in.ClientSecret+strings.Join(p.Scopes, " ")) > maxSSOSettings {
 		return none, fmt.Errorf("the provider's settings exceed %d bytes", maxSSOSettings)
 	}
 	if p.CA, err = pki.CleanCAs(in.CA); err != nil {
@@ -77,6 +78,8 @@ func (o *Operator) ConfigureSSO(ctx context.Context, in admin.SSO) (none admin.S
 		}
 		if len(p.ClientSecret) == 0 {
 			p.CLIClientID = cmp.Or(p.CLIClientID, p.ClientID)
+		} else if p.CLISecret != "" && (cmp.Or(p.CLIClientID, p.ClientID) == p.ClientID || p.CLISecret == in.ClientSecret) {
+			return errors.New("the CLI's secret is public, so the CLI needs a client of its own: specify --cli-client-id")
 		}
 		fsm.SSOProviders.Save(d, fsm.Singleton, p)
 		return nil

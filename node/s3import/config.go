@@ -106,6 +106,11 @@ func (b *bucket) copyConfig(ctx context.Context, name string) error {
 		}
 		document = pattern.ReplaceAllString(document, "")
 	}
+	if name == "tagging" {
+		if document, err = b.withoutReservedTags(document); err != nil {
+			return err
+		}
+	}
 	public := b.cfg.AllowPublic && name == "policy"
 	if public {
 		block, err := b.from.config(ctx, "publicAccessBlock")
@@ -116,6 +121,31 @@ func (b *bucket) copyConfig(ctx context.Context, name string) error {
 	}
 	_, err = b.call(ctx, "configure", request{Config: s3.ImportConfig{Name: name, Document: document, Public: public}})
 	return err
+}
+
+// reservedTags starts the keys of tags that only AWS's services can set, such as CloudFormation's.
+const reservedTags = "aws:"
+
+type tag struct{ Key, Value string }
+
+type tagging struct {
+	XMLName xml.Name
+	Tags    []tag `xml:"TagSet>Tag"`
+}
+
+func (t tag) reserved() bool { return strings.HasPrefix(t.Key, reservedTags) }
+
+func (b *bucket) withoutReservedTags(document string) (string, error) {
+	var t tagging
+	if xml.Unmarshal([]byte(document), &t) != nil || !slices.ContainsFunc(t.Tags, tag.reserved) {
+		return document, nil
+	}
+	b.add(Finding{Bucket: b.name, Config: "tagging", Reason: "tags that start with " + reservedTags + " were left out"})
+	if t.Tags = slices.DeleteFunc(t.Tags, tag.reserved); len(t.Tags) == 0 {
+		return "", nil
+	}
+	raw, err := xml.Marshal(t)
+	return string(raw), err
 }
 
 const configureAgain = "not imported: configure it again in Hive"

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/md5" //nolint:gosec // S3's entity tags are MD5
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -94,8 +95,8 @@ func copyWithETag(w io.Writer, r io.Reader, o *s3.ImportObject) (string, error) 
 	return fmt.Sprintf("%x-%d", whole.Sum(nil), len(o.Parts)), nil
 }
 
-// confirm verifies a download by the source's ETag. If that need not be an MD5 of the content, a second download must
-// agree with the first.
+// confirm verifies a download that no checksum has verified by the source's ETag. If that need not be an MD5 of the
+// content, a second download must agree with the first.
 func (s *source) confirm(ctx context.Context, o *s3.ImportObject, etag string) error {
 	want := strings.ToLower(o.Imported.ETag)
 	if etag == want {
@@ -141,8 +142,9 @@ func (b *bucket) copyVersion(ctx context.Context, x s3.ImportVersion) error {
 		_, err := b.send(ctx, "put", request{Object: o}, r)
 		return err
 	})
-	etag, err := copyWithETag(io.MultiWriter(w, byteCounter{b.Importer}), content, &o)
-	if err == nil {
+	sum, want := s3.NewChecksum(o.Checksum), content.header.Get("X-Amz-Checksum-"+string(o.Checksum))
+	etag, err := copyWithETag(io.MultiWriter(w, sum, byteCounter{b.Importer}), content, &o)
+	if err == nil && base64.StdEncoding.EncodeToString(sum.Sum(nil)) != want {
 		err = b.from.confirm(ctx, &o, etag)
 	}
 	w.CloseWithError(err)
@@ -166,8 +168,8 @@ func (b *bucket) reportLosses(o *s3.ImportObject, etag string, h http.Header) {
 	case !strings.EqualFold(etag, o.Imported.ETag):
 		lost("copied, but with a new ETag: the source's cannot be computed from the content")
 	}
-	if !s3.IsStorageClass(o.Class) {
-		lost("copied, but in the storage class STANDARD instead of " + string(o.Class))
+	if class := h.Get("X-Amz-Storage-Class"); !s3.IsStorageClass(o.Class) || class != string(o.Class) {
+		lost("copied, but in the storage class STANDARD instead of " + class)
 	}
 	if h.Get("X-Amz-Missing-Meta") != "" || h.Get("Expires") != "" && o.Headers.Expires == 0 {
 		lost("copied, but without metadata that is not valid in HTTP")

@@ -46,6 +46,9 @@ func headerText(h http.Header, name string) string {
 // describe completes a version from the headers of its GET or HEAD, and reads its tags and lock.
 func (s *source) describe(ctx context.Context, x s3.ImportVersion, h http.Header) (o s3.ImportObject, err error) {
 	o = s3.ImportObject{ImportVersion: x, Class: types.StorageClass(h.Get("X-Amz-Storage-Class"))}
+	if (&fsm.ObjectHead{Class: string(o.Class)}).Archived() { // it was restored, and must stay readable
+		o.Class = ""
+	}
 	o.Encryption = types.ServerSideEncryption(strings.TrimSuffix(h.Get("X-Amz-Server-Side-Encryption"), ":dsse"))
 	o.Headers = fsm.ObjectHeaders{
 		ContentType: headerText(h, "Content-Type"), CacheControl: headerText(h, "Cache-Control"),
@@ -68,13 +71,11 @@ func (s *source) describe(ctx context.Context, x s3.ImportVersion, h http.Header
 			}
 		}
 	}
-	var tagging struct {
-		Tags []struct{ Key, Value string } `xml:"TagSet>Tag"`
-	}
-	if err := s.attribute(ctx, x, "tagging", &tagging); err != nil {
+	var found tagging
+	if err := s.attribute(ctx, x, "tagging", &found); err != nil {
 		return o, err
 	}
-	for _, tag := range tagging.Tags {
+	for _, tag := range slices.DeleteFunc(found.Tags, tag.reserved) {
 		o.Headers.Tags[tag.Key] = tag.Value
 	}
 	if s.objectLock {

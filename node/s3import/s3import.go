@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -149,7 +150,11 @@ func (im *Importer) buckets(ctx context.Context, from source) (all []*bucket, er
 		if slices.ContainsFunc(all, func(other *bucket) bool { return other.name == b.name }) {
 			return nil, fmt.Errorf("bucket %s is specified twice", b.name)
 		}
-		if err := b.inspect(ctx); err != nil {
+		if err := b.inspect(ctx); hasStatus(err, http.StatusMovedPermanently) {
+			reason := fmt.Sprintf("it is in the region %q: import it from that region's endpoint", b.from.Region)
+			im.add(Finding{Bucket: b.name, Reason: reason, Failed: true})
+			continue
+		} else if err != nil {
 			return nil, fmt.Errorf("bucket %s: %w", there, err)
 		}
 		all = append(all, b)

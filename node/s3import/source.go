@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"hive/internal/awscall"
+	"hive/internal/pki"
 	"hive/internal/textfile"
 	"hive/s3/replicate"
 )
@@ -49,6 +51,7 @@ func (c impatientConn) Read(p []byte) (int, error) {
 
 func newTransport(caFile string) (*http.Transport, error) {
 	t := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
 		DisableCompression:  true, // objects with Content-Encoding must stay as they are
 		MaxIdleConnsPerHost: MaxParallel, IdleConnTimeout: 30 * time.Second, TLSHandshakeTimeout: 30 * time.Second,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -67,7 +70,7 @@ func newTransport(caFile string) (*http.Transport, error) {
 		return nil, fmt.Errorf("the source's CA certificate: %w", err)
 	}
 	t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
-	if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
+	if !pki.AddCAs(t.TLSClientConfig.RootCAs, string(pem)) {
 		return nil, fmt.Errorf("%s contains no PEM certificate", caFile)
 	}
 	return t, nil
@@ -192,8 +195,21 @@ func (s *source) decode(ctx context.Context, key string, q url.Values, into any)
 func (s *source) locate(ctx context.Context, try func() error) error {
 	err := retry(ctx, try)
 	if e, ok := errors.AsType[*sourceError](err); ok && e.Region != "" && e.Region != s.Region {
-		s.Region = e.Region
+		s.Region, s.Endpoint = e.Region, regionalEndpoint(s.Endpoint, e.Region)
 		return retry(ctx, try)
 	}
 	return err
+}
+
+var (
+	awsEndpoint = regexp.MustCompile(`^(https?://s3(?:-fips)?(?:\.dualstack)?)(?:[.-][a-z0-9-]+)?(\.amazonaws\.com(?:\.cn)?)$`)
+	regionName  = regexp.MustCompile(`^[a-z0-9-]+$`)
+)
+
+// regionalEndpoint returns AWS's endpoint for a region. Other services have one for all, as far as is known.
+func regionalEndpoint(endpoint, region string) string {
+	if m := awsEndpoint.FindStringSubmatch(endpoint); m != nil && regionName.MatchString(region) {
+		return m[1] + "." + region + m[2]
+	}
+	return endpoint
 }

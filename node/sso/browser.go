@@ -16,6 +16,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/internal/login"
 	"hive/internal/pki"
 	"hive/node/console"
 )
@@ -29,7 +30,7 @@ type flow struct {
 	Expires                time.Time
 }
 
-// ticketContext binds a ticket, which is the sealed ID token, to the browser that began the flow.
+// ticketContext binds a ticket, which is the sealed proof, to the browser that began the flow.
 func (f flow) ticketContext() string { return "sso/ticket/" + f.State }
 
 func restart() error {
@@ -91,7 +92,7 @@ func (s *Service) Finish(ctx context.Context, in console.SSORequest) (out consol
 	return console.SSORoles{User: user.Name, Roles: user.Roles, Ticket: ticket}, err
 }
 
-// exchange redeems an authorization code for an ID token.
+// exchange redeems an authorization code for the proof of a sign-in.
 func (s *Service) exchange(ctx context.Context, p party, f flow, code string) (string, error) {
 	client := p.client(f)
 	if len(p.ClientSecret) == 0 {
@@ -115,7 +116,7 @@ func (s *Service) exchange(ctx context.Context, p party, f flow, code string) (s
 	if !ok {
 		return "", refusal("The identity provider returned no ID token.")
 	}
-	return raw, nil
+	return login.Tokens{ID: raw, Access: token.AccessToken}.Proof(p.GroupsClaim), nil
 }
 
 // Assume implements console.SSO.

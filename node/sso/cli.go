@@ -10,6 +10,7 @@ import (
 
 	"hive/awsd/auth/principal"
 	"hive/fsm"
+	"hive/internal/login"
 	"hive/service/sts"
 )
 
@@ -48,10 +49,7 @@ func responsible(v *fsm.View, token, roleARN string) bool {
 	if p.CLIClientID == "" {
 		return false
 	}
-	parsed, err := jwt.ParseSigned(token, []jose.SignatureAlgorithm{
-		jose.RS256, jose.RS384, jose.RS512, jose.ES256, jose.ES384, jose.ES512, jose.PS256, jose.PS384, jose.PS512,
-		jose.EdDSA,
-	})
+	parsed, err := parseJWT(login.ParseProof(token).ID)
 	var c jwt.Claims
 	if err != nil || parsed.UnsafeClaimsWithoutVerification(&c) != nil {
 		return false
@@ -64,4 +62,11 @@ func responsible(v *fsm.View, token, roleARN string) bool {
 	own := fsm.OIDCProvider{Account: account, URL: strings.TrimPrefix(p.Issuer, "https://")}
 	_, hasOwn := fsm.OIDCProviderByARN(v, account, own.ARN())
 	return !hasOwn || slices.ContainsFunc(p.Mappings, func(m fsm.SSOMapping) bool { return m.Role == role.ID })
+}
+
+func parseJWT(token string) (*jwt.JSONWebToken, error) {
+	return jwt.ParseSigned(token, []jose.SignatureAlgorithm{
+		jose.RS256, jose.RS384, jose.RS512, jose.ES256, jose.ES384, jose.ES512, jose.PS256, jose.PS384, jose.PS512,
+		jose.EdDSA,
+	})
 }

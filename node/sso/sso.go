@@ -1,6 +1,6 @@
 // Package sso is the OpenID Connect relying party for the operator's identity provider. It authenticates people and
-// finds the roles that their groups are mapped to; STS issues the sessions. It contacts no server but that provider,
-// and keeps no state of a sign-in, so any node can continue one.
+// finds the roles that their groups are mapped to; STS issues the sessions. It contacts no server but that provider
+// and the issuers that the operator has allowed. It keeps no state of a sign-in, so any node can continue one.
 package sso
 
 import (
@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -22,6 +23,7 @@ import (
 	"hive/awsd/auth/principal"
 	"hive/awsd/protocol"
 	"hive/fsm"
+	"hive/internal/login"
 	"hive/service/sts"
 )
 
@@ -42,6 +44,7 @@ type Service struct {
 	Log    *slog.Logger
 
 	discovery discovery
+	issuers   sync.Map // *issuerKeys by URL and CA
 }
 
 func refusal(format string, args ...any) error {
@@ -81,14 +84,15 @@ func (s *Service) connect(ctx context.Context) (p party, err error) {
 
 // unreachable keeps the cause, which may describe the operator's network, out of the response.
 func (s *Service) unreachable(err error) error {
-	s.Log.Warn("cannot reach the single sign-on provider", "err", err)
+	s.Log.Warn("cannot reach an identity provider", "err", err)
 	return protocol.Errorf(http.StatusBadRequest, "IDPCommunicationError",
 		"The identity provider could not be reached. Try again, or ask an operator to check the node's log.")
 }
 
 // verify checks an ID token that was issued to a client.
-func (s *Service) verify(ctx context.Context, p party, client, raw string) (*sts.SSOUser, error) {
-	token, err := p.provider.Verifier(&oidc.Config{ClientID: client, Now: s.Clock}).Verify(ctx, raw)
+func (s *Service) verify(ctx context.Context, p party, client, proof string) (*sts.SSOUser, error) {
+	tokens := login.ParseProof(proof)
+	token, err := p.provider.Verifier(&oidc.Config{ClientID: client, Now: s.Clock}).Verify(ctx, tokens.ID)
 	if expired, ok := errors.AsType[*oidc.TokenExpiredError](err); ok {
 		return nil, protocol.Errorf(http.StatusBadRequest, "ExpiredTokenException",
 			"Token expired: current date/time %d must be before the expiration date/time %d",
@@ -100,6 +104,11 @@ func (s *Service) verify(ctx context.Context, p party, client, raw string) (*sts
 	}
 	if err == nil && (token.Subject == "" || c["azp"] != nil && c.text("azp") != client) {
 		err = errors.New("the token has no subject or was issued to another client")
+	}
+	if err == nil && c[p.GroupsClaim] == nil && !c.overage() && tokens.Access != "" && p.provider.UserInfoEndpoint() != "" {
+		if err = checkAccessToken(token, client, tokens.Access); err == nil {
+			err = p.addGroups(ctx, c, tokens.Access)
+		}
 	}
 	if err != nil {
 		s.Log.Info("single sign-on token rejected", "cause", err)
@@ -136,6 +145,10 @@ func (s *Service) requireRole(ctx context.Context, from principal.Caller, p part
 		return nil
 	}
 	s.deny(ctx, from, user, "no group is mapped to a role")
+	if claims(user.Claims).overage() && p.GroupsClaim == "groups" {
+		return refusal("%s is in too many groups for Entra ID to list them (overage). Ask an operator to emit only "+
+			"the groups assigned to the application, or to use app roles with --groups-claim roles.", user.Name)
+	}
 	return refusal("No role is mapped to the groups of %s (claim %q: %q). Ask an operator to run `hive sso map`.",
 		user.Name, p.GroupsClaim, claims(user.Claims).list(p.GroupsClaim))
 }

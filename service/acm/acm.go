@@ -36,7 +36,9 @@ type Config struct {
 	service.Env
 	Policy func(*fsm.View) Policy
 	// Order returns a certificate of the ACME CA with its chain, in PEM.
-	Order func(ctx context.Context, account fsm.AccountID, names []string, key crypto.Signer) (string, error)
+	Order func(ctx context.Context, x *fsm.Certificate, names []string, key crypto.Signer) (string, error)
+	// RenewalAdvised reports whether that CA wants a certificate renewed now. It may be nil.
+	RenewalAdvised func(context.Context, *x509.Certificate) bool
 }
 
 // Service answers the operations of ACM.

@@ -31,7 +31,36 @@ func (s *Service) Controllers() []reconcile.Loop {
 		l.Debounce = 200 * time.Millisecond
 		return l
 	}
-	return []reconcile.Loop{loop("acm", false), loop("acm-acme", true)}
+	advice := s.cfg.Controller("acm-renewal-info", s.followAdvice, fsm.ClusterTable)
+	advice.Interval = 10 * time.Minute
+	return []reconcile.Loop{loop("acm", false), loop("acm-acme", true), advice}
+}
+
+// followAdvice starts the renewals that the ACME CA asks for before they are due.
+func (s *Service) followAdvice(ctx context.Context) error {
+	var issued []fsm.Certificate
+	err := s.cfg.Control.View(func(v *fsm.View) error {
+		for _, x := range fsm.Certificates.Scan(v, "") {
+			if x.ACME && x.Body != "" && !s.needsRenewal(&x) && !fsm.InStandby(v) && s.cfg.RenewalAdvised != nil {
+				issued = append(issued, x)
+			}
+		}
+		return nil
+	})
+	for _, x := range issued {
+		leaf, failure := pki.Decode(x.Body)
+		if failure == nil && s.cfg.RenewalAdvised(ctx, leaf) {
+			failure = s.steps.Change(ctx, func(d *fsm.Draft) error {
+				if now, _ := fsm.Certificates.Read(d, x.ID); now.Rev == x.Rev {
+					s.setRenewal(&now, types.RenewalStatusPendingAutoRenewal)
+					fsm.Certificates.Save(d, x.ID, now)
+				}
+				return nil
+			})
+		}
+		err = errors.Join(err, failure)
+	}
+	return err
 }
 
 func (s *Service) reconcile(ctx context.Context, acme bool) error {
@@ -101,7 +130,8 @@ func (s *Service) setRenewal(x *fsm.Certificate, status types.RenewalStatus) {
 
 // backingOff spaces failed orders from a minute to about four hours apart.
 func (s *Service) backingOff(x *fsm.Certificate) bool {
-	return x.Failures > 0 && s.cfg.Clock().Sub(time.Unix(x.Updated, 0)).Abs() < time.Minute<<min(x.Failures-1, 8)
+	return x.Failures > 0 && s.cfg.Clock().Sub(time.Unix(x.Updated, 0)).Abs() <
+		max(time.Minute<<min(x.Failures-1, 8), time.Duration(x.RetryAfter)*time.Second)
 }
 
 // whenReady records a certificate's statuses. If it is to be issued, it calls act, which may save it.
@@ -156,7 +186,7 @@ func (s *Service) mayOrder(account fsm.AccountID) bool {
 }
 
 func (s *Service) order(ctx context.Context, x *fsm.Certificate, key crypto.Signer) error {
-	chain, err := s.cfg.Order(ctx, x.Account, dnsNames(x), key)
+	chain, err := s.cfg.Order(ctx, x, dnsNames(x), key)
 	if err == nil {
 		err = s.whenReady(ctx, x.ID, func(d *fsm.Draft, x *fsm.Certificate) error {
 			return s.saveIssued(d, x, chain, key)
@@ -167,6 +197,7 @@ func (s *Service) order(ctx context.Context, x *fsm.Certificate, key crypto.Sign
 	}
 	return errors.Join(err, s.whenReady(ctx, x.ID, func(d *fsm.Draft, x *fsm.Certificate) error {
 		s.setRenewal(x, types.RenewalStatusFailed)
+		x.RetryAfter = fsm.RetryAfter(d.View(), err)
 		x.Failures, x.Updated, x.Reason = x.Failures+1, s.cfg.Clock().Unix(), string(types.FailureReasonOther)
 		fsm.Certificates.Save(d, x.ID, *x)
 		return nil

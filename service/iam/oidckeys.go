@@ -21,7 +21,7 @@ var ErrBadKeys = errors.New("invalid provider keys")
 const minRSABits = 2048
 
 // RecordProviderKeys replaces the signing keys of an OIDC provider, which is named by ARN or URL, and returns their number. The
-// keys are the JWKS (RFC 7517) that the provider publishes at its jwks_uri. Hive does not fetch them. The operator is responsible
+// keys are the JWKS (RFC 7517) that the provider publishes at its jwks_uri. The operator is responsible
 // for their authenticity and must record new keys before the provider uses them.
 //
 // Keys for other purposes than signatures are ignored. ErrBadKeys means that the text is not a JWKS, that a key is private,
@@ -64,7 +64,7 @@ func signingKeys(jwks []byte) ([]jose.JSONWebKey, error) {
 		if key.Use != "" && key.Use != "sig" {
 			continue
 		}
-		if err := checkSigningKey(key); err != nil {
+		if err := CheckSigningKey(key); err != nil {
 			return nil, fmt.Errorf("key %d %q: %w: %w", i+1, key.KeyID, err, ErrBadKeys)
 		}
 		if seen[key.KeyID] {
@@ -79,8 +79,8 @@ func signingKeys(jwks []byte) ([]jose.JSONWebKey, error) {
 	return out, nil
 }
 
-// checkSigningKey accepts the keys that AWS accepts: those for RS256, RS384, RS512, ES256, ES384 and ES512.
-func checkSigningKey(key jose.JSONWebKey) error {
+// CheckSigningKey accepts the keys that AWS accepts: those for RS256, RS384, RS512, ES256, ES384 and ES512.
+func CheckSigningKey(key jose.JSONWebKey) error {
 	if !key.Valid() || !key.IsPublic() {
 		return errors.New("not a public key: specify only the provider's public keys")
 	}

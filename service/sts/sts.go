@@ -5,6 +5,8 @@
 package sts
 
 import (
+	"github.com/go-jose/go-jose/v4"
+
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +42,8 @@ type Config struct {
 	Clock func() time.Time
 	Rand  io.Reader
 	Log   *slog.Logger
+	// IssuerKeys returns the keys that an issuer publishes, or nil if the uploaded ones apply. It may be nil.
+	IssuerKeys func(ctx context.Context, issuer, keyID string) ([]jose.JSONWebKey, error)
 }
 
 // Service answers the operations of STS. Its only state is a cache of the credentials of this node's instances.

@@ -146,7 +146,13 @@ func (s *Service) identity(ctx context.Context, account fsm.AccountID, text stri
 	if id.provider, err = s.provider(ctx, account, said.Issuer); err != nil {
 		return nil, err
 	}
-	if err := id.prove(token); err != nil {
+	var published jose.JSONWebKeySet
+	if s.cfg.IssuerKeys != nil {
+		if published.Keys, err = s.cfg.IssuerKeys(ctx, said.Issuer, token.Headers[0].KeyID); err != nil {
+			return nil, err
+		}
+	}
+	if err := id.prove(token, published); err != nil {
 		return nil, err
 	}
 	if err := s.checkTimes(&said.Claims); err != nil {
@@ -177,10 +183,9 @@ func (s *Service) provider(ctx context.Context, account fsm.AccountID, issuer st
 	return p, err
 }
 
-// prove verifies the signature and reads the claims.
-func (id *webIdentity) prove(token *jwt.JSONWebToken) error {
-	var set jose.JSONWebKeySet
-	if id.provider.Keys != "" {
+// prove verifies the signature and reads the claims. Without published keys, it uses the uploaded ones.
+func (id *webIdentity) prove(token *jwt.JSONWebToken, set jose.JSONWebKeySet) error {
+	if set.Keys == nil && id.provider.Keys != "" {
 		if err := json.Unmarshal([]byte(id.provider.Keys), &set); err != nil {
 			return fmt.Errorf("keys of %s: %w", id.provider.ARN(), err)
 		}
@@ -197,7 +202,7 @@ func (id *webIdentity) prove(token *jwt.JSONWebToken) error {
 	}
 	if !tried {
 		return invalidIdentity("Couldn't retrieve verification key from your identity provider,  please reference AssumeRoleWithWebIdentity documentation for requirements. " +
-			"If the provider has rotated its keys, ask your operator to run `hive account oidc-keys`.")
+			"If the provider has rotated its keys, ask your operator to run `hive issuer allow` or `hive account oidc-keys`.")
 	}
 	return invalidIdentity("The signature of the ID Token cannot be verified with the keys of the identity provider.")
 }

@@ -52,6 +52,7 @@ code() {
   local tests=-tags=system,upgrade,nightly,iommu,clients,matrix
   check 'go vet' go vet $tests,faults ./...
   check 'go vet without fault injection' go vet cmd/hive/systemclock.go # for its package, go vet would go through all others again
+  check 'the workstation client builds' packaging/client.sh /dev/null lint
   check staticcheck "${tool[@]}" $staticcheck $tests ./...
   check 'staticcheck with fault injection' "${tool[@]}" $staticcheck -tags=faults ./cmd/hive
 }

@@ -295,6 +295,11 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		"POST /v1/accounts/{account}/data-keys": func(r *http.Request) (any, error) {
 			return struct{}{}, d.RotateDataKey(r.Context(), r.PathValue("account"))
 		},
+		"GET /v1/issuers":    func(*http.Request) (any, error) { return d.Issuers() },
+		"DELETE /v1/issuers": func(r *http.Request) (any, error) { return d.RemoveIssuer(r.Context(), r.URL.Query().Get("url")) },
+		"POST /v1/issuers": withBody(func(r *http.Request, in admin.Issuer) (any, error) {
+			return d.AllowIssuer(r.Context(), in)
+		}),
 		"PUT /v1/accounts/{account}/oidc-keys": withBody(func(r *http.Request, in admin.ProviderKeys) (any, error) {
 			return d.PutProviderKeys(r.Context(), r.PathValue("account"), in)
 		}),

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"hive/fsm"
+	"hive/internal/pki"
 )
 
 // At returns the Store at a place. secret is the opened secret of a bucket's access key.
@@ -27,7 +28,7 @@ func At(p fsm.BackupPlace, secret string) (Store, error) {
 	}
 	if p.CA != "" {
 		roots := x509.NewCertPool()
-		if !roots.AppendCertsFromPEM([]byte(p.CA)) {
+		if !pki.AddCAs(roots, p.CA) {
 			return nil, errors.New("the CA of the backup location is not a valid certificate")
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
