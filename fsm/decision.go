@@ -60,7 +60,7 @@ var decided = func() map[string]*rawTable {
 		TargetHealths.raw,
 		BackupPlans.raw, PushedKeys.raw, clusters.raw, KeyRotations.raw, Tokens.raw, HostLeases.raw, VariablesOf.raw,
 		TPMs.raw, imageNames.raw, BalancerPlacements.raw, LostHosts.raw, IndexGroups.raw, IndexRepairs.raw,
-		RetiredGroups.raw, Alerting.raw, OpenProblems.raw, AllowedIssuers.raw,
+		RetiredGroups.raw, Alerting.raw, OpenProblems.raw, AllowedIssuers.raw, UsageDays.raw, CapacityDays.raw,
 	} {
 		out[t.name] = t
 	}

@@ -229,4 +229,4 @@ func (c *contract) checkErased(t *testing.T, all []customer) {
 	}
 }
 
-var history = regexp.MustCompile(`^(audit|notice)`)
+var history = regexp.MustCompile(`^(audit|notice|usage-day)`)

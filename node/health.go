@@ -26,7 +26,7 @@ func (d *daemon) ownHealth() admin.NodeHealth {
 		if h.Total > 0 {
 			out.Disk = &admin.Disk{Total: h.Total, Free: h.Free, Reserve: h.Reserve, Shards: store.Used()}
 		}
-		out.Troubles = disks.Troubles(h)
+		out.Troubles, out.Disks = disks.Troubles(h), disks.List(h)
 	}
 	out.Troubles = slices.Concat(out.Troubles, d.space.Troubles(), d.placer.Troubles(), d.timesync.Troubles())
 	for _, g := range d.localGroups() {

@@ -118,6 +118,7 @@ func (d *daemon) workerTable() []worker {
 				restartable("elb-metrics", d.elb.metrics.Run),
 				restartable("queue-watcher", s.messages.Watcher().Run),
 				restartable("service-controllers", d.untilClusterShutdown(runControllers(s.registered))),
+				restartable("usage-history", d.usageHistory(s.objects).Run),
 				restartable("restores", d.runRestores(s)),
 				selfSupervised("console", d.runConsole(s.front)),
 			)

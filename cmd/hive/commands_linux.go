@@ -31,7 +31,7 @@ func commands() []*cli.Command {
 		startCommand(), runCommand(), stopCommand(), configCommand(), clusterCommand(), nodeCommand(), raftCommand(),
 		indexCommand(),
 		upgradeCommand(), backupCommand(), recoverCommand(), statusCommand(), alertCommand(), doctorCommand(), topCommand(),
-		metricsCommand(), eventsCommand(), logLevelCommand(), debugCommand(),
+		metricsCommand(), usageCommand(), eventsCommand(), logLevelCommand(), debugCommand(),
 		instanceCommand(), imageCommand(), volumeCommand(), isoCommand(), rdsCommand(),
 		s3Command(), diskCommand(), placementCommand(), scrubCommand(), unreadableCommand(),
 		replicationCommand(), replicationTargetCommand(), notificationTargetCommand(),

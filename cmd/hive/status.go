@@ -73,6 +73,9 @@ func showStatus(w io.Writer, a statusAnswer) {
 	fmt.Fprintf(w, "\nRepair: %s pending, %s degraded, %s corrupt, %s to delete\n",
 		words.Plural(r.Owed, "shard"), words.Plural(r.Unsafe, "blob"), words.Plural(r.Rotten, "shard"), words.Plural(r.Garbage, "blob"))
 	showDisks(w, a.Nodes)
+	if c := a.Capacity; c != nil {
+		fmt.Fprintf(w, "Usable space: %s free of %s\n", words.Size(c.Free), words.Size(c.Usable))
+	}
 	showGuests(w, a.Guests)
 	showTolerance(w, a)
 	if a.Certificates.Endpoint != nil {

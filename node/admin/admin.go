@@ -56,6 +56,8 @@ type Status struct {
 	VolumeLogs *VolumeLogs `json:"volume_logs,omitempty"`
 	// Rotating are the kinds of keys that nodes are replacing.
 	Rotating []fsm.KeyKind `json:"rotating_keys,omitempty"`
+	// Capacity is that of the nodes in Nodes.
+	Capacity *Capacity `json:"capacity,omitempty"`
 }
 
 // StateSilent is the state of a Raft group whose log does not respond on this node.

@@ -19,6 +19,7 @@ type NodeHealth struct {
 	HoldsAddress bool `json:"holds_floating_address,omitempty"`
 	// Stays says why instances cannot leave the node while they run, if they are to.
 	Stays map[fsm.InstanceID]string `json:"stays,omitempty"`
+	Disks []NodeDisk                `json:"disks,omitempty"`
 }
 
 // Disk is the file system of a node's directory, in bytes.
@@ -134,4 +135,7 @@ type Places struct {
 	// The failure of any one of these nodes stops reads or writes of some blobs.
 	NeededForReads  []fsm.NodeID `json:"needed_for_reads,omitempty"`
 	NeededForWrites []fsm.NodeID `json:"needed_for_writes,omitempty"`
+	// The erasure coding profile of new objects.
+	DataShards   int `json:"data_shards,omitempty"`
+	ParityShards int `json:"parity_shards,omitempty"`
 }

@@ -60,7 +60,7 @@ func (m *Manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				return err
 			}
 		}
-		httpjson.Write(w, m.cfg.Log, diskList(store.Health()))
+		httpjson.Write(w, m.cfg.Log, List(store.Health()))
 		return nil
 	}()
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"hive/shard"
 )
 
-// diskList returns the disks as operators see them.
-func diskList(h shard.Health) []admin.NodeDisk {
+// List returns the disks as operators see them.
+func List(h shard.Health) []admin.NodeDisk {
 	out := []admin.NodeDisk{}
 	for _, d := range h.Disks {
 		x := admin.NodeDisk{

@@ -20,6 +20,7 @@ func (o *Operator) Status(ctx context.Context, all bool) (admin.Status, error) {
 	}
 	if all {
 		out.Nodes = o.nodesHealth(ctx, out.Node, out.Members)
+		out.Capacity = capacityOf(out)
 	} else if trouble := o.cfg.Blobs.Trouble(); trouble != nil {
 		out.Warnings = append(out.Warnings, "this node is rejecting writes: "+trouble.Error())
 	}

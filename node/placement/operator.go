@@ -30,7 +30,7 @@ func (s *Shards) Places() *admin.Places {
 	if err != nil {
 		return nil // the table does not exist yet
 	}
-	out := &admin.Places{Each: table.NodesNeeded()}
+	out := &admin.Places{Each: table.NodesNeeded(), DataShards: int(table.K), ParityShards: int(table.M)}
 	out.All, out.Vacant, out.Filling = table.Places()
 	out.NeededForReads, out.NeededForWrites = table.Indispensable()
 	out.Lost = table.LostWithout(func(fsm.NodeID) bool { return false })

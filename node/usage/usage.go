@@ -1,5 +1,5 @@
 // Package usage adds up what an account stores in all services, by their modules, and enforces its quota of bytes on those
-// other than S3.
+// other than S3. It also keeps the history of usage and capacity.
 package usage
 
 import (

@@ -62,6 +62,7 @@ func (d *door) streams() map[string]http.HandlerFunc {
 		"DELETE /v1/accounts/{account}":   d.deleteAccount,
 		"POST /v1/change":                 d.change,
 		"POST /v1/backups":                d.backup,
+		"GET /v1/usage.csv":               d.usageCSV,
 		"GET /v1/audit":                   d.audit,
 		"GET /v1/bundle":                  d.bundle,
 		"POST /v1/instances/{id}/connect": d.connect,
@@ -233,6 +234,8 @@ func (d *door) calls() map[string]func(*http.Request) (any, error) {
 		"POST /v1/backup/promote": func(r *http.Request) (any, error) {
 			return d.PromoteRestored(r.Context())
 		},
+		"GET /v1/usage":        func(r *http.Request) (any, error) { return d.usage(r) },
+		"GET /v1/capacity":     func(*http.Request) (any, error) { return d.CapacityHistory() },
 		"GET /v1/alerts":       func(*http.Request) (any, error) { return d.Alerts() },
 		"POST /v1/alerts/test": func(r *http.Request) (any, error) { return d.TestAlerts(r.Context()) },
 		"PATCH /v1/alerts": withBody(func(r *http.Request, in admin.AlertChange) (any, error) {

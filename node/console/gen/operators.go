@@ -16,7 +16,8 @@ var operators = []any{
 	admin.Status{}, diagnosis.Problem{}, admin.Instance{}, admin.Observed{}, admin.Placement{}, admin.Drain{}, admin.Token{}, admin.NewToken{},
 	admin.Account{}, admin.RootKey{}, admin.Settings{}, admin.BackupPlan{}, admin.Key{}, admin.Effect{}, admin.Progress{}, admin.Program{},
 	admin.NodeDisk{}, admin.AddressPool{}, admin.ImageAlias{}, fsm.Trace{},
-	admin.CatalogImage{}, admin.ImagePull{},
+	admin.CatalogImage{}, admin.ImagePull{}, admin.DailyUsage{}, admin.BackupContent{}, admin.RestoreJob{},
+	admin.RestoreRequest{},
 }
 
 // plainTypes writes an interface for each Go type that the given ones need.
