@@ -211,7 +211,7 @@ func TestFailedOrdersBackOff(t *testing.T) {
 	r := newRig(t)
 	r.decide(func(d *fsm.Draft) { fsm.ACMEAccounts.Save(d, fsm.Singleton, fsm.ACMEAccount{}) })
 	down := errors.New("the CA is down")
-	r.service.cfg.Order = func(context.Context, fsm.AccountID, []string, crypto.Signer) (string, error) { return "", down }
+	r.service.cfg.Order = func(context.Context, *fsm.Certificate, []string, crypto.Signer) (string, error) { return "", down }
 	arn := r.request(r.alice, "public.test")
 	r.NoError(r.service.reconcile(t.Context(), true)) // no order before the validation
 	r.publish(ec2test.AliceID, ec2test.AliceID, "public.test")

@@ -16,7 +16,7 @@ func TestGoldenBytesStay(t *testing.T) {
 	fsmtest.CheckBytes(t, Module, nil, map[string]any{
 		DBInstances.Name: DBInstance{
 			fsm.Meta{}, head, config, &shape, &DBOrigin{"s", "b", 3}, "s", "p", "w", 12, true, true, true, []string{"l"}, "ca", "s",
-			"secret", "p", []byte{21}, []byte{22}, "eni-1", "vol-1", "ab-1", 26, 27, "s", "p", true, true, false,
+			"secret", "p", []byte{21}, []byte{22}, "eni-1", "vol-1", "ab-1", 26, 27, "s", "p", true, true, false, "",
 		},
 		DBSnapshots.Name:       DBSnapshot{fsm.Meta{}, head, source, "vol-1", true, "snap-1", "s"},
 		DBBackups.Name:         DBBackup{fsm.Meta{}, head, source, "b", []byte{8}, 9, 10, "s"},
