@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"filippo.io/age"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
 	"hive/test/guest"
@@ -59,7 +60,10 @@ func TestTheWebConsoleInABrowser(t *testing.T) {
 			var env []string
 			switch flow {
 			case "cluster":
-				env = []string{"HIVE_SPARE_NODE=" + addSpare(t, c), "HIVE_BACKUPS=" + backups}
+				key, err := age.GenerateX25519Identity()
+				must(t, err)
+				env = []string{"HIVE_SPARE_NODE=" + addSpare(t, c), "HIVE_BACKUPS=" + backups,
+					"HIVE_RECIPIENT=" + key.Recipient().String(), "HIVE_BACKUP_KEY=" + key.String()}
 			case "images":
 				disk, mirror := useEmptyImageMirror(t, c.Nodes[0])
 				env = []string{"HIVE_DISK=" + disk, "HIVE_MIRROR=" + mirror}

@@ -1,11 +1,10 @@
 // Submits every form of the cluster pages, except those of maintenance, for which scaling.test.ts has an instance.
 // HIVE_SPARE_NODE names a fourth node, which is removed. HIVE_BACKUPS is an empty directory.
+// HIVE_RECIPIENT and HIVE_BACKUP_KEY are an age key pair.
 import { strict as assert } from 'node:assert';
 import type { Account, Key, Problem, Status } from '../src/api.gen';
-import { env, flow, open, patience, press, step, submit } from './lab';
+import { api, env, flow, open, patience, press, step, submit } from './lab';
 import { act, confirmDelete, gone, jump, operator, review, shows, until } from './resources';
-
-const recipient = 'age17c7yd8ztmg4apxqdy6hdyrgghzhjmpn6lljtd2m4mu0wzhjhh3qsjj07h7';
 
 await flow(async (v) => {
 	const { page } = v;
@@ -70,10 +69,15 @@ await flow(async (v) => {
 	});
 	await step(v, 'backups', async () => {
 		const directory = 'Backup directory (shared by all nodes)';
+		await api(v, 'secretsmanager/CreateSecret', {
+			Name: 'saved',
+			SecretString: 'hunter1',
+			ClientRequestToken: crypto.randomUUID(),
+		});
 		await open(v, '/cluster?tab=backups');
 		await act(v, 'Use existing key', {
 			wrong: { 'Public encryption key': 'age1' },
-			right: { 'Public encryption key': recipient },
+			right: { 'Public encryption key': env('HIVE_RECIPIENT') },
 		});
 		await submit(v, 'Save changes', {
 			wrong: { [directory]: 'backups', 'Include object and volume data': false },
@@ -82,6 +86,13 @@ await flow(async (v) => {
 		await shows(v, 'Last backup', 3 * patience);
 		await page.reload();
 		assert.equal(await page.getByLabel('Include object and volume data').isChecked(), false);
+	});
+	await step(v, 'a secret is restored', async () => {
+		const key = 'Private backup key';
+		await act(v, 'Browse backup', { wrong: { [key]: env('HIVE_RECIPIENT') }, right: { [key]: env('HIVE_BACKUP_KEY') } });
+		await act(v, 'Restore: saved', { right: { 'New name': 'copy' } });
+		await shows(v, 'completed');
+		assert.equal((await api(v, 'secretsmanager/GetSecretValue', { SecretId: 'copy' })).SecretString, 'hunter1');
 		await review(v, 'backups');
 	});
 	await step(v, 'key rotation', async () => {

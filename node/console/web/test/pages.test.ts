@@ -22,6 +22,7 @@ const pages = [
 	'/access?tab=trail',
 	'/cluster',
 	'/cluster?tab=accounts',
+	'/cluster?tab=usage',
 	'/cluster?tab=instances',
 	'/cluster?tab=settings',
 	'/cluster?tab=backups',

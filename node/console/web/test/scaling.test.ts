@@ -1,6 +1,7 @@
 // An Auto Scaling group serves behind a load balancer, and its instance survives the maintenance of its node.
 // Submits every form of these pages. HIVE_IMAGE is as for instances.test.ts; zone a must have two nodes.
 import { strict as assert } from 'node:assert';
+import { execSync } from 'node:child_process';
 import type { Instance } from '../src/api.gen';
 import { api, env, fill, flow, open, patience, step } from './lab';
 import { act, confirmDelete, gone, jump, operator, retag, review, reviewWithList, shows, until } from './resources';
@@ -25,6 +26,37 @@ await flow(async (v) => {
 		await act(v, 'Edit attributes', { right: { Stickiness: true } });
 		await shows(v, 'HTTP1');
 	});
+	await step(v, 'certificates', async () => {
+		await open(v, '/certificates');
+		await act(v, 'Request certificate', { wrong: { 'Domain names': 'a b' }, right: { 'Domain names': 'shop.example.org' } });
+		const zone = { Name: 'example.org', CallerReference: 'certificates' };
+		let HostedZoneId = '';
+		await act(v, 'Create records in Route 53', {
+			wrong: {},
+			error: 'No public hosted zone',
+			right: async () => {
+				HostedZoneId = (await api(v, 'route53/CreateHostedZone', zone)).HostedZone?.Id?.replace(/.*\//, '') ?? '';
+			},
+		});
+		await reviewWithList(v, 'certificate', 'shop.example.org');
+		await confirmDelete(v, 'Delete certificate', 'shop.example.org');
+		const { ResourceRecordSets } = await api(v, 'route53/ListResourceRecordSets', { HostedZoneId });
+		const ResourceRecordSet = ResourceRecordSets?.find((r) => r.Type === 'CNAME');
+		assert.match(ResourceRecordSet?.Name ?? '', /^_\w+\.shop\.example\.org\.$/);
+		await api(v, 'route53/ChangeResourceRecordSets', {
+			HostedZoneId,
+			ChangeBatch: { Changes: [{ Action: 'DELETE', ResourceRecordSet }] },
+		});
+		await api(v, 'route53/DeleteHostedZone', { Id: HostedZoneId });
+
+		const request = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=example.org -keyout -';
+		const [key = '', body = ''] = execSync(request, { encoding: 'utf8', stdio: 'pipe' }).split(/(?=-----BEGIN)/);
+		await act(v, 'Import certificate', {
+			wrong: { 'Certificate and chain (PEM)': body, 'Private key (PEM)': body },
+			right: { 'Private key (PEM)': key },
+		});
+		await shows(v, 'Reimport certificate');
+	});
 	await step(v, 'an Application Load Balancer with a rule', async () => {
 		const { Subnets } = await api(v, 'ec2/DescribeSubnets', { Filters: [{ Name: 'default-for-az', Values: ['true'] }] });
 		const { LoadBalancers } = await api(v, 'elasticloadbalancing/CreateLoadBalancer', {
@@ -32,24 +64,25 @@ await flow(async (v) => {
 			Scheme: 'internal',
 			Subnets: Subnets?.map((s) => s.SubnetId ?? ''),
 		});
-		const { Listeners } = await api(v, 'elasticloadbalancing/CreateListener', {
+		await api(v, 'elasticloadbalancing/CreateListener', {
 			LoadBalancerArn: LoadBalancers?.[0]?.LoadBalancerArn ?? '',
 			Protocol: 'HTTP',
 			Port: 80,
 			DefaultActions: [{ Type: 'fixed-response', FixedResponseConfig: { StatusCode: '404' } }],
 		});
-		await api(v, 'elasticloadbalancing/CreateRule', {
-			ListenerArn: Listeners?.[0]?.ListenerArn ?? '',
-			Priority: 1,
-			Conditions: [{ Field: 'path-pattern', Values: ['/old/*'] }],
-			Actions: [{ Type: 'redirect', RedirectConfig: { StatusCode: 'HTTP_301', Path: '/new' } }],
-		});
 		await open(v, '/load-balancers/site');
+		await act(v, 'Add rule', { wrong: { Action: 'redirect' }, right: { 'Path patterns': '/old' } });
+		await act(v, 'Edit rule: HTTP:80', { right: { Priority: '5', 'Path patterns': '/old/*' }, refuse: /ModifyRule$/ });
 		await act(v, 'Edit listener: HTTP:80', { right: { Port: '8080' } });
-		await act(v, 'Add listener', { wrong: { Protocol: 'HTTPS', 'Certificate ARN': 'none' }, right: { Protocol: 'HTTP' } });
+		await act(v, 'Add listener', { wrong: { Protocol: 'HTTPS', Port: '8080' }, right: { Port: '443' } });
 		await shows(v, 'Fixed response 404');
 		await shows(v, 'path-pattern: /old/*');
+		await shows(v, /^Redirect to https/);
 		await review(v, 'application-load-balancer');
+		await act(v, 'Delete rule: HTTP:8080');
+		await gone(v, 'path-pattern: /old/*');
+		await act(v, 'Allow client traffic', { refuse: /SetSecurityGroups$/ });
+		await gone(v, 'Allow client traffic');
 		await confirmDelete(v, 'Delete load balancer', 'site');
 		await open(v, '/target-groups/legacy');
 		await confirmDelete(v, 'Delete target group', 'legacy');
@@ -110,6 +143,11 @@ await flow(async (v) => {
 		await shows(v, '4');
 	});
 	await step(v, 'target health', async () => {
+		const { GroupId = '' } = await api(v, 'ec2/CreateSecurityGroup', { GroupName: 'closed', Description: 'No rules' });
+		await api(v, 'ec2/ModifyInstanceAttribute', { InstanceId: instance, Groups: [GroupId] });
+		await open(v, '/load-balancers/front');
+		await act(v, 'Allow load balancer traffic');
+		await gone(v, 'Allow load balancer traffic');
 		await open(v, '/target-groups/ssh');
 		await act(v, 'Register targets', { wrong: { Port: '2222' }, error: 'at least one', right: { [instance]: true } });
 		await shows(v, 'healthy', 5 * patience);

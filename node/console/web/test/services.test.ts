@@ -109,6 +109,8 @@ async function databases(v: Visit) {
 	await act(v, 'Edit settings', { wrong: { [storage]: '10', 'Deletion protection': false }, right: { [storage]: '25' } });
 	await shows(v, '25');
 	await reviewWithList(v, 'database', 'shop');
+	await act(v, 'Allow access from the VPC');
+	await gone(v, 'Allow access from the VPC');
 	await confirmDelete(v, 'Delete database', 'shop');
 	await gone(v, 'shop');
 }
@@ -116,7 +118,8 @@ async function databases(v: Visit) {
 async function queues(v: Visit) {
 	await api(v, 'sqs/CreateQueue', { QueueName: 'dead.fifo', Attributes: { FifoQueue: 'true' } });
 	await open(v, '/queues');
-	await act(v, 'Create queue', { wrong: { Name: 'my jobs', FIFO: true }, right: { Name: 'jobs' } });
+	await act(v, 'Create queue', { wrong: { Name: 'dead', FIFO: true }, error: 'is in use', right: { Name: 'jobs' } });
+	await shows(v, /^https?:.*\/jobs\.fifo$/);
 	const visibility = 'Visibility timeout (seconds)';
 	await act(v, 'Edit settings', {
 		wrong: { [visibility]: '99999', 'Dead-letter queue': 'dead.fifo', 'Maximum receives': '1' },
@@ -140,14 +143,19 @@ async function queues(v: Visit) {
 async function topics(v: Visit) {
 	await open(v, '/topics');
 	await act(v, 'Create topic', { wrong: { Name: 'my news', 'Display name': '<b>News</b>' }, right: { Name: 'news' } });
-	const arn = (await api(v, 'sns/ListTopics', {})).Topics?.[0]?.TopicArn ?? '';
+	const { QueueUrl = '' } = await api(v, 'sqs/CreateQueue', { QueueName: 'inbox' });
 	await act(v, 'Create subscription', {
-		wrong: { Protocol: 'SQS', Endpoint: 'jobs' },
-		right: { Endpoint: arn.replace(':sns:', ':sqs:') },
+		wrong: { Protocol: 'SQS', Endpoint: 'arn:inbox' },
+		right: { Endpoint: 'inbox' },
 	});
 	await shows(v, 'Confirmed');
-	await act(v, 'Publish message', { right: { 'Message body': 'order 7' } });
 	await reviewWithList(v, 'topic', 'news');
+	await act(v, 'Allow delivery');
+	await gone(v, 'Allow delivery');
+	await act(v, 'Publish message', { right: { 'Message body': 'order 7' } });
+	const { Messages } = await api(v, 'sqs/ReceiveMessage', { QueueUrl, WaitTimeSeconds: 20 });
+	assert.match(Messages?.[0]?.Body ?? '', /order 7/);
+	await api(v, 'sqs/DeleteQueue', { QueueUrl });
 	await confirmDelete(v, 'Delete topic', 'news');
 }
 
@@ -158,13 +166,28 @@ async function logGroups(v: Visit) {
 	await api(v, 'logs/CreateLogStream', stream);
 	const LogEvents = ['<b>started</b>', 'ERROR disk'].map((Message) => ({ Timestamp: Date.now(), Message }));
 	await api(v, 'logs/PutLogEvents', { ...stream, LogEvents });
+	await shows(v, /web-1 <b>started<\/b>/); // the page follows
 	await act(v, 'Edit retention', { right: { Retention: '7 days' } });
-	await shows(v, /web-1 <b>started<\/b>/);
+	const day = 86_400_000;
+	const earlier = Array.from({ length: 210 }, (_, i) => ({ Timestamp: Date.now() - 3 * day, Message: `line ${i}` }));
+	await api(v, 'logs/PutLogEvents', { ...stream, LogEvents: earlier });
+	await press(v, 'Older events');
+	await shows(v, '12 events, newest first.');
+	await act(v, 'Filter events', {
+		right: { From: new Date(Date.now() - day).toISOString().slice(0, 16) },
+		refuse: /FilterLogEvents$/,
+	});
+	await shows(v, '2 events, newest first.');
 	await act(v, 'Filter events', { wrong: { 'Filter pattern': '{' }, right: { 'Filter pattern': 'ERROR' } });
 	await shows(v, '1 event for ERROR, newest first.');
 	await act(v, 'Create metric filter', {
 		wrong: { Name: 'errors', Namespace: 'AWS/EC2', 'Metric name': 'Errors' },
 		right: { Namespace: 'Shop' },
+	});
+	await act(v, 'Create metric filter', {
+		wrong: { Name: 'errors', Namespace: 'Shop', 'Metric name': 'Lines' },
+		error: 'is in use',
+		right: { Name: 'lines' },
 	});
 	await reviewWithList(v, 'log-group', stream.LogGroupName);
 	await confirmDelete(v, 'Delete log group', stream.LogGroupName);

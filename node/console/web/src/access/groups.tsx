@@ -30,7 +30,7 @@ export function Groups() {
 			<Failure of={list.error} />
 			<Table
 				label={access.groups}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(g) => g.GroupId ?? ''}
 				tools={(list.data?.length ?? 0) > 0 && button}
 				empty={

@@ -24,7 +24,7 @@ export function Policies() {
 			<Failure of={list.error} />
 			<Table
 				label={access.policies}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(p) => p.Arn ?? ''}
 				sort={access.inUse}
 				descending

@@ -29,7 +29,7 @@ export function Roles() {
 			<Failure of={list.error} />
 			<Table
 				label={access.roles}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(r) => r.RoleId ?? ''}
 				tools={(list.data?.length ?? 0) > 0 && button}
 				empty={

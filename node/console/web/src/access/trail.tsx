@@ -74,7 +74,7 @@ export function Trail() {
 			<Table
 				label={access.trail}
 				partial
-				rows={found.data?.events ?? (found.error ? [] : undefined)}
+				rows={found.data?.events ?? (found.error ? null : undefined)}
 				id={(e) => e.EventId ?? ''}
 				empty={<Empty title={access.noEvents} />}
 				columns={[

@@ -27,7 +27,7 @@ export function Users() {
 			<Failure of={list.error} />
 			<Table
 				label={access.users}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(u) => u.UserId ?? ''}
 				sort={access.userName}
 				tools={(list.data?.length ?? 0) > 0 && make}

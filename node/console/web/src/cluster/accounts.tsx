@@ -24,7 +24,7 @@ export function Accounts() {
 			<Failure of={list.error} />
 			<Table
 				label={cluster.accounts}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(a) => a.account_id}
 				empty={<p>–</p>}
 				tools={

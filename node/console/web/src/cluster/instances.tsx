@@ -17,7 +17,7 @@ export function Instances() {
 			<Failure of={list.error} />
 			<Table
 				label={cluster.instances}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(i) => i.instance_id}
 				empty={<p class="quiet">{words.none}</p>}
 				columns={[

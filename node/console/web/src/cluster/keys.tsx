@@ -17,7 +17,7 @@ export function Keys() {
 			<Failure of={list.error} />
 			<Table
 				label={cluster.keys}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(k) => k.kind}
 				empty={<p>–</p>}
 				columns={[

@@ -1,12 +1,14 @@
 import { Trash2 } from 'lucide-preact';
 import { useRef, useState } from 'preact/hooks';
-import type { Drain, Effect, Observed, Progress, Status } from '../api.gen';
+import type { Drain, Effect, NodeDisk, Observed, Progress, Status } from '../api.gen';
 import { ApiError, operate, steps } from '../lib/api';
 import { noteCommand } from '../lib/commands';
 import { bytes, number } from '../lib/format';
 import { useLoad } from '../lib/load';
 import { rate, type Sample, sample, total, traffic } from '../lib/metrics';
 import { go } from '../lib/router';
+import { stateColumn } from '../resource/columns';
+import { Section } from '../resource/list';
 import { useResource } from '../resource/load';
 import { cluster } from '../text';
 import { Button, Card, Facts, Failure, Loading, Notice, Page, State } from '../ui/basic';
@@ -62,6 +64,7 @@ export function Node({ id }: { id: string }) {
 							]}
 						/>
 					</Card>
+					{health?.disks && <Disks all={health.disks} />}
 					<Maintenance member={member} drain={now.data.drain} />
 					<Card title={cluster.troubles}>
 						{!health?.troubles?.length && <p class="quiet">{health?.error ?? cluster.noTroubles}</p>}
@@ -76,6 +79,22 @@ export function Node({ id }: { id: string }) {
 			)}
 			{removing && <Remove id={id} close={() => setRemoving(false)} />}
 		</Page>
+	);
+}
+
+function Disks({ all }: { all: NodeDisk[] }) {
+	return (
+		<Section<NodeDisk>
+			title={cluster.disks}
+			rows={all}
+			id={(d) => d.dir}
+			columns={[
+				{ name: cluster.directory, value: (d) => d.dir },
+				stateColumn((d: NodeDisk) => d.state),
+				{ name: cluster.shards, value: (d) => d.shards, show: (d) => bytes(d.shards), right: true },
+				{ name: cluster.space, value: (d) => d.free, show: (d) => d.cause ?? room(d) },
+			]}
+		/>
 	);
 }
 

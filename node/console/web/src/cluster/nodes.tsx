@@ -30,7 +30,7 @@ export function Nodes() {
 			<Failure of={status.error} />
 			<Table
 				label={cluster.nodes}
-				rows={status.data?.members ?? (status.error ? [] : undefined)}
+				rows={status.data?.members ?? (status.error ? null : undefined)}
 				id={(m) => m.node_id}
 				sort={cluster.node}
 				tools={

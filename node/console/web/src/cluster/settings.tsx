@@ -20,7 +20,7 @@ export function Settings() {
 			</p>
 			<Table
 				label={cluster.settings}
-				rows={now.data?.values ?? (now.error ? [] : undefined)}
+				rows={now.data?.values ?? (now.error ? null : undefined)}
 				id={(s) => s.key}
 				empty={<p>–</p>}
 				columns={[

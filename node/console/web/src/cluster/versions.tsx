@@ -21,7 +21,7 @@ export function Versions() {
 			<Failure of={list.error ?? restart.error} />
 			<Table
 				label={cluster.versions}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(p) => p.node_id}
 				empty={<p>–</p>}
 				columns={[

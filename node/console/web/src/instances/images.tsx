@@ -38,7 +38,7 @@ export default function Images() {
 			<Failure of={list.error} />
 			<Table
 				label={instances.images}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(i) => i.ImageId ?? ''}
 				choose={setChosen}
 				sort={words.name}

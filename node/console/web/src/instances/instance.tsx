@@ -145,7 +145,7 @@ function About({ i, node, reload }: { i: Ec2Instance; node: string | undefined; 
 				<Failure of={volumes.error} />
 				<Table
 					label={instances.storage}
-					rows={volumes.data ?? (volumes.error ? [] : undefined)}
+					rows={volumes.data ?? (volumes.error ? null : undefined)}
 					id={(v) => v.VolumeId ?? ''}
 					empty={<p class="quiet">{words.none}</p>}
 					columns={[

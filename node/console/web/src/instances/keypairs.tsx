@@ -33,7 +33,7 @@ export default function KeyPairs() {
 			)}
 			<Table
 				label={instances.keyPairs}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(k) => k.KeyPairId ?? ''}
 				name={(k) => k.KeyName ?? ''}
 				choose={setChosen}

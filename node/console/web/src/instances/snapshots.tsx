@@ -37,7 +37,7 @@ export function Snapshots({ i }: { i: Ec2Instance }) {
 			<Failure of={sets.error} />
 			<Table
 				label={instances.snapshots}
-				rows={sets.data ?? (sets.error ? [] : undefined)}
+				rows={sets.data ?? (sets.error ? null : undefined)}
 				id={(s) => s.id}
 				sort={words.created}
 				descending

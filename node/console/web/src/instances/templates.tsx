@@ -28,7 +28,7 @@ export function Templates() {
 			<Failure of={list.error ?? launch.error} />
 			<Table
 				label={instances.templates}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(t) => t.LaunchTemplateId ?? ''}
 				empty={<Empty title={instances.noTemplates} />}
 				columns={[

@@ -79,7 +79,7 @@ function VolumeList() {
 			<Failure of={list.error} />
 			<Table
 				label={instances.volumes}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				columns={volumeColumns}
 				id={(v) => v.VolumeId ?? ''}
 				choose={setChosen}
@@ -279,7 +279,7 @@ function Snapshots({ make }: { make: (snapshot: string) => void }) {
 			<Failure of={list.error} />
 			<Table
 				label={instances.snapshots}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(s) => s.SnapshotId ?? ''}
 				choose={setChosen}
 				sort={words.created}

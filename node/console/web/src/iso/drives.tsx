@@ -29,7 +29,7 @@ export function Drives({ i }: { i: Ec2Instance }) {
 			<Failure of={volumes.error} />
 			<Table
 				label={iso.cdrom}
-				rows={volumes.error ? [] : volumes.data && rows}
+				rows={volumes.error ? null : volumes.data && rows}
 				id={(x) => x.drive}
 				empty={null}
 				columns={[

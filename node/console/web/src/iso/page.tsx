@@ -44,7 +44,7 @@ export default function Isos() {
 			<Failure of={list.error} />
 			<Table
 				label={iso.title}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(x) => x.id}
 				sort={words.name}
 				empty={

@@ -19,6 +19,10 @@ export interface Session {
 
 export const session = store<Session | undefined>(undefined);
 
+// ownARN returns the ARN of one of the account's resources, so that its page needs no permission to list all.
+export const ownARN = (service: string, resource: string) =>
+	`arn:aws:${service}:${session.get()?.region}:${session.get()?.account}:${resource}`;
+
 // ApiError is a refusal, in the words of the service.
 export class ApiError extends Error {
 	constructor(
@@ -31,7 +35,7 @@ export class ApiError extends Error {
 }
 
 // reader matches the paths of operations that change nothing.
-const reader = /\/(Describe|Get|List|Head|Lookup|Simulate)\w*$/;
+const reader = /\/(Describe|Filter|Get|List|Head|Lookup|Simulate)\w*$/;
 
 const unreachable = 'Cannot reach the node. Check your network connection and that the node is running.';
 

@@ -16,7 +16,7 @@ export function noteCommand(text: string): void {
 	commands.set((all) => [{ text, at: Date.now() }, ...all].slice(0, most));
 }
 
-const readers = /^(Describe|Get|List|Head|Lookup|Simulate|Decode|Search)/;
+const readers = /^(Describe|Filter|Get|List|Head|Lookup|Simulate|Decode|Search)/;
 
 // noteCall notes the aws command of a call that may have changed something.
 export function noteCall(op: string, input: unknown): void {
@@ -41,6 +41,7 @@ const otherwise: Record<string, (input: Record<string, unknown>) => Record<strin
 		UserData: UserData && utf8(String(UserData)), // the CLI encodes it
 	}),
 	'ssm/PutParameter': (input) => (input.Type === 'SecureString' ? { ...input, Value: '…' } : input),
+	'acm/ImportCertificate': (input) => ({ ...input, Certificate: 'fileb://certificate.pem' }), // the text may include the key
 	'iam/CreateVirtualMFADevice': (input) => ({ ...input, Outfile: 'qr.png', BootstrapMethod: 'QRCodePNG' }),
 };
 

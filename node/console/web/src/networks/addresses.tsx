@@ -45,7 +45,7 @@ export function Addresses() {
 			{dialog}
 			<Table
 				label={networks.addresses}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(a) => a.AllocationId ?? ''}
 				tools={(list.data?.length ?? 0) > 0 && get}
 				empty={

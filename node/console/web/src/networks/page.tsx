@@ -45,7 +45,7 @@ function VPCs() {
 			<Failure of={list.error} />
 			<Table
 				label={networks.title}
-				rows={list.data ?? (list.error ? [] : undefined)}
+				rows={list.data ?? (list.error ? null : undefined)}
 				id={(v) => v.VpcId ?? ''}
 				empty={
 					<Empty title={networks.none}>

@@ -8,6 +8,7 @@ import { overview as words } from '../text';
 import { Card, Failure, Loading, Marked, Meter, Notice } from '../ui/basic';
 import { Chart } from '../ui/lazy';
 import { Honeycomb } from './comb';
+import { Storage } from './storage';
 
 const every = 5000;
 
@@ -64,13 +65,20 @@ export function ClusterPart() {
 					</Card>
 				)}
 			</div>
-			<Figures />
+			{status.no_backup && (
+				<Notice>
+					<p>
+						{words.noBackup} <a href="/cluster?tab=backups">{words.scheduleBackups}</a>
+					</p>
+				</Notice>
+			)}
+			<Figures status={status} />
 		</>
 	);
 }
 
 // Figures shows what the nodes measure: the traffic of the last hour, and capacity.
-function Figures() {
+function Figures({ status }: { status: Status }) {
 	const now = useLoad((signal) => operate<Observed[]>('GET', 'observe?seconds=0', undefined, signal), [], { every: 15_000 });
 	if (!now.data) {
 		return now.error ? <Failure of={now.error} /> : <Loading />;
@@ -78,8 +86,6 @@ function Figures() {
 	const last = sample(now.data);
 	const history = traffic(now.data);
 	const times = history.map((p) => p.time);
-	const room = total(last, 'hive_disk_total_bytes');
-	const free = Math.max(0, total(last, 'hive_disk_free_bytes') - total(last, 'hive_disk_reserve_bytes'));
 	const vcpus = total(last, 'hive_instance_vcpus');
 	const promised = total(last, 'hive_instance_vcpus_promised');
 	const memory = total(last, 'hive_instance_memory_bytes');
@@ -106,8 +112,7 @@ function Figures() {
 				/>
 			</Card>
 			<Card title={words.storage}>
-				<p>{words.storageOf(bytes(free), bytes(room))}</p>
-				<Meter value={percent(room - free, room)} label={words.storage} />
+				{status.capacity && <Storage now={status.capacity} />}
 				{vcpus > 0 && (
 					<>
 						<h3>{words.processors}</h3>

@@ -45,6 +45,18 @@ export function requireUnused(name: string, taken: (string | undefined)[]): void
 	}
 }
 
+// requireNew guards a create form whose operation would return an existing resource as if it were new. If the lookup
+// fails for any reason, the operation decides.
+export async function requireNew(name: string, lookup: Promise<unknown>): Promise<void> {
+	requireUnused(
+		name,
+		await lookup.then(
+			() => [name],
+			() => [],
+		),
+	);
+}
+
 // LoadFailure explains why data is missing, if it is.
 export function LoadFailure({ of }: { of: unknown }) {
 	if (!isDenied(of)) {

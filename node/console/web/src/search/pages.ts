@@ -1,5 +1,5 @@
 import { pages } from '../shell/pages';
-import { access, cluster, instances, networks, pools, shell } from '../text';
+import { access, cluster, instances, networks, pools, shell, usage } from '../text';
 import type { Entry } from './match';
 
 // The tabs of each page, other than its first.
@@ -17,6 +17,7 @@ const tabs: Record<string, Record<string, string>> = {
 	cluster: {
 		accounts: cluster.accounts,
 		instances: cluster.instances,
+		usage: usage.title,
 		pools: pools.title,
 		settings: cluster.settings,
 		backups: cluster.backups,

@@ -1,4 +1,5 @@
 // The search has no index on the node. It lists each resource type with the user's own permissions.
+
 import type { Account, Ec2NetworkInterface, Settings } from '../api.gen';
 import { listMembers, listPools, nodeName } from '../cluster/data';
 import { listInstances, nameOf } from '../instances/data';
@@ -8,6 +9,7 @@ import type { Kind } from '../resource/kind';
 import { ifAllowed, inBatches, type Loader } from '../resource/load';
 import { alarms } from '../services/alarms';
 import { scalingGroups } from '../services/autoscaling';
+import { certificates } from '../services/certificates';
 import { databases } from '../services/databases';
 import { lifecyclePolicies } from '../services/dlm';
 import { nameInARN } from '../services/elb';
@@ -229,6 +231,7 @@ export const accountSources: Source[] = [
 	ofKind(hostedZones),
 	ofKind(parameters),
 	ofKind(secrets),
+	ofKind(certificates),
 	ofKind(databases),
 	ofKind(queues),
 	ofKind(topics),

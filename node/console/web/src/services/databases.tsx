@@ -1,15 +1,18 @@
 import type { RdsDBInstance as Database, RdsDBSnapshot as Snapshot } from '../api.gen';
 import { call, every } from '../lib/api';
-import { time } from '../lib/format';
-import { type Action, type Bind, destructive, form, harmless } from '../resource/action';
+import { bytes, time } from '../lib/format';
+import { type Action, ActionButtons, type Bind, destructive, form, harmless } from '../resource/action';
+import { inPercent, MetricCharts, single } from '../resource/charts';
 import { links, stateColumn, timeColumn } from '../resource/columns';
 import { Inline, Integer, type Option, SelectMany, SelectOne } from '../resource/fields';
-import { type Kind, openDetail, pagesOf } from '../resource/kind';
-import { Section } from '../resource/list';
+import { type Kind, listOf, openDetail, pagesOf } from '../resource/kind';
+import { List, Section } from '../resource/list';
 import { found, type Loader } from '../resource/load';
+import { Obstacles } from '../resource/obstacles';
 import { rds as t, words } from '../text';
-import { Copied, Notice } from '../ui/basic';
+import { Copied, Notice, Page } from '../ui/basic';
 import { Text, Tick } from '../ui/form';
+import { databaseObstacles } from './connectivity';
 import { securityGroupOptions } from './options';
 
 const nameOf = (db: Database) => db.DBInstanceIdentifier ?? '';
@@ -17,6 +20,12 @@ const named = (db: Database) => ({ DBInstanceIdentifier: nameOf(db) });
 const groupsOf = (db: Database) => db.VpcSecurityGroups?.map((g) => g.VpcSecurityGroupId ?? '') ?? [];
 const secretName = (arn: string) => arn.split(':secret:')[1]?.replace(/-\w{6}$/, '') ?? '';
 const yesNo = (value?: boolean) => (value ? t.yes : t.no);
+
+const charts = [
+	single(t.cpu, 'CPUUtilization', 'Average', inPercent),
+	single(t.connections, 'DatabaseConnections', 'Maximum'),
+	single(t.freeStorage, 'FreeStorageSpace', 'Average', bytes),
+];
 
 export const databases: Kind<Database> = {
 	path: 'databases',
@@ -52,6 +61,12 @@ export const databases: Kind<Database> = {
 					{info.Message}
 				</Notice>
 			))}
+			<Obstacles key={`${db.Endpoint?.Port} ${groupsOf(db)}`} find={(signal) => databaseObstacles(db, signal)} />
+			<MetricCharts
+				namespace="AWS/RDS"
+				dimension={{ Name: 'DBInstanceIdentifier', Value: nameOf(db) }}
+				charts={charts}
+			/>
 			<Snapshots of={db} />
 		</>
 	),
@@ -83,7 +98,12 @@ export const databases: Kind<Database> = {
 	},
 };
 
-export default pagesOf(databases);
+export default pagesOf(databases, () => (
+	<Page title={t.title} actions={<ActionButtons kind="main" actions={[create()]} />}>
+		<List {...listOf(databases)} />
+		<Snapshots />
+	</Page>
+));
 
 const classOptions: Loader<Option[]> = async (signal) => {
 	const offers = await every(
@@ -244,29 +264,59 @@ function askName(name: string, label: string, submit: (name: string) => Promise<
 	});
 }
 
-function Snapshots({ of }: { of: Database }) {
-	const restore = (DBSnapshotIdentifier: string) => async (DBInstanceIdentifier: string) => {
-		const input = { DBSnapshotIdentifier, DBInstanceIdentifier, ...besides(of) };
-		openDetail(databases, (await call('rds/RestoreDBInstanceFromDBSnapshot', input)).DBInstance?.DBInstanceIdentifier);
-	};
+function restoreSnapshot(DBSnapshotIdentifier: string, original?: Database): Action {
+	return form({
+		name: t.restoreSnapshot,
+		initial: { name: '', DBSubnetGroupName: '' },
+		fields: (bind) => (
+			<>
+				<Text label={t.newName} {...bind('name')} required />
+				{!original && (
+					<SelectOne
+						label={t.subnetGroup}
+						none={t.defaultVPC}
+						options={subnetGroupOptions}
+						{...bind('DBSubnetGroupName')}
+					/>
+				)}
+			</>
+		),
+		submit: async ({ name, DBSubnetGroupName }) => {
+			// A managed password was deleted with its database.
+			const settings = original
+				? besides(original)
+				: { ManageMasterUserPassword: true, ...(DBSubnetGroupName && { DBSubnetGroupName }) };
+			const input = { DBSnapshotIdentifier, DBInstanceIdentifier: name.trim(), ...settings };
+			openDetail(
+				databases,
+				(await call('rds/RestoreDBInstanceFromDBSnapshot', input)).DBInstance?.DBInstanceIdentifier,
+			);
+		},
+	});
+}
+
+// Snapshots lists those of one database, or all, including the final ones of deleted databases.
+function Snapshots({ of }: { of?: Database }) {
 	return (
 		<Section<Snapshot>
 			title={t.snapshots}
 			poll
-			rows={(signal) => every('rds/DescribeDBSnapshots', named(of), 'DBSnapshots', signal)}
+			rows={(signal) => every('rds/DescribeDBSnapshots', of ? named(of) : {}, 'DBSnapshots', signal)}
 			id={(s) => s.DBSnapshotIdentifier ?? ''}
 			columns={[
 				{ name: words.name, value: (s) => s.DBSnapshotIdentifier },
+				{ name: t.noun, value: (s) => s.DBInstanceIdentifier, wide: true },
 				stateColumn((s: Snapshot) => s.Status),
 				timeColumn(t.created, (s: Snapshot) => s.SnapshotCreateTime),
 			]}
 			actions={[
-				askName(t.createSnapshot, words.name, (DBSnapshotIdentifier) =>
-					call('rds/CreateDBSnapshot', { ...named(of), DBSnapshotIdentifier }),
-				),
+				!!of &&
+					askName(t.createSnapshot, words.name, (DBSnapshotIdentifier) =>
+						call('rds/CreateDBSnapshot', { ...named(of), DBSnapshotIdentifier }),
+					),
 			]}
 			rowActions={({ DBSnapshotIdentifier = '' }) => [
-				askName(t.restoreSnapshot, t.newName, restore(DBSnapshotIdentifier)),
+				restoreSnapshot(DBSnapshotIdentifier, of),
 				destructive(t.removeSnapshot, t.removeSnapshotWarning, () =>
 					call('rds/DeleteDBSnapshot', { DBSnapshotIdentifier }),
 				),

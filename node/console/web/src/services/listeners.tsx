@@ -1,4 +1,5 @@
 // The listeners and rules on the page of a load balancer.
+
 import type {
 	ElasticloadbalancingRuleCondition as Condition,
 	ElasticloadbalancingListener as Listener,
@@ -12,8 +13,11 @@ import { linkColumn } from '../resource/columns';
 import { Inline, Integer, SelectOne } from '../resource/fields';
 import { Section } from '../resource/list';
 import { elb as t } from '../text';
-import { Choice, Text } from '../ui/form';
+import { Choice } from '../ui/form';
+import { certificateOptions } from './certificates';
 import { httpProtocols, isApplication, nameInARN, networkProtocols, targetGroupOptions } from './elb';
+import type { Options } from './options';
+import { ruleForm } from './ruleform';
 
 const listListeners = ({ LoadBalancerArn }: LoadBalancer, signal: AbortSignal) =>
 	every('elasticloadbalancing/DescribeListeners', { LoadBalancerArn }, 'Listeners', signal);
@@ -79,12 +83,21 @@ async function listRules(balancer: LoadBalancer, signal: AbortSignal) {
 }
 
 function Rules({ balancer }: { balancer: LoadBalancer }) {
+	const listeners: Options = async (signal) =>
+		(await listListeners(balancer, signal)).map((l) => [l.ListenerArn ?? '', nameOf(l)]);
 	return (
 		<Section<Rule & { listener: string }>
 			title={t.rules}
 			rows={(signal) => listRules(balancer, signal)}
 			id={(r) => r.RuleArn ?? ''}
 			empty={t.noRules}
+			actions={[ruleForm(balancer, listeners)]}
+			rowActions={(r) => [
+				ruleForm(balancer, listeners, r),
+				destructive(t.deleteRule, t.deleteRuleWarning, () =>
+					call('elasticloadbalancing/DeleteRule', { RuleArn: r.RuleArn ?? '' }),
+				),
+			]}
 			columns={[
 				{ name: t.listener, value: (r) => r.listener },
 				{ name: t.priority, value: (r) => Number(r.Priority) },
@@ -116,7 +129,12 @@ function listenerForm(balancer: LoadBalancer, old?: Listener): Action {
 					<Integer label={t.port} {...bind('port')} />
 				</Inline>
 				{usesTLS(v.protocol) && (
-					<Text label={t.certificate} hint={t.certificateHint} {...bind('certificate')} required />
+					<SelectOne
+						label={t.certificate}
+						hint={t.certificateHint}
+						options={certificateOptions}
+						{...bind('certificate')}
+					/>
 				)}
 				{(!old || group) && (
 					<SelectOne

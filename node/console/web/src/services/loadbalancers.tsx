@@ -3,12 +3,15 @@ import type { ElasticloadbalancingLoadBalancer as LoadBalancer } from '../api.ge
 import { call, every } from '../lib/api';
 import { tag, time } from '../lib/format';
 import { type Action, form } from '../resource/action';
+import { bytesPerSecond, type MetricChart, MetricCharts, single } from '../resource/charts';
 import { linkColumn, stacked } from '../resource/columns';
 import { SelectMany, SelectOne } from '../resource/fields';
 import { type Kind, openDetail, pagesOf } from '../resource/kind';
-import { found, ifAllowed } from '../resource/load';
+import { found, ifAllowed, requireNew } from '../resource/load';
+import { Obstacles } from '../resource/obstacles';
 import { resource, elb as t, words } from '../text';
 import { Choice, Text, Tick } from '../ui/form';
+import { balancerObstacles } from './connectivity';
 import { attributeList, elbTags, isApplication } from './elb';
 import { Listeners } from './listeners';
 import { securityGroupOptions, subnetOptions, vpcOptions } from './options';
@@ -37,6 +40,22 @@ async function get(name: string, signal: AbortSignal) {
 
 type Detail = Awaited<ReturnType<typeof get>>;
 
+const traffic = single(t.traffic, 'ProcessedBytes', 'Rate', bytesPerSecond);
+const networkCharts = [single(t.newFlows, 'NewFlowCount', 'Sum'), traffic];
+const applicationCharts: MetricChart[] = [
+	{
+		title: t.requests,
+		stat: 'Sum',
+		lines: {
+			RequestCount: t.allRequests,
+			HTTPCode_Target_5XX_Count: t.targetErrors,
+			HTTPCode_ELB_5XX_Count: t.ownErrors,
+		},
+	},
+	single(t.responseTime, 'TargetResponseTime', 'Average', (s) => `${Math.round(s * 1000)} ms`),
+	traffic,
+];
+
 export const loadBalancers: Kind<LoadBalancer, Detail> = {
 	path: 'load-balancers',
 	text: t.balancers,
@@ -64,7 +83,18 @@ export const loadBalancers: Kind<LoadBalancer, Detail> = {
 		[t.protection, resource.onOff(b.attributes.protection)],
 		[words.created, time(b.CreatedTime)],
 	],
-	sections: (b) => <Listeners balancer={b} />,
+	sections: (b) => (
+		<>
+			<Obstacles key={b.SecurityGroups?.join()} find={(signal) => balancerObstacles(b, signal)} />
+			<Listeners balancer={b} />
+			<MetricCharts
+				namespace={isApplication(b) ? 'AWS/ApplicationELB' : 'AWS/NetworkELB'}
+				dimension={{ Name: 'LoadBalancer', Value: b.LoadBalancerArn.split(':loadbalancer/')[1] ?? '' }}
+				charts={isApplication(b) ? applicationCharts : networkCharts}
+				none={isApplication(b) ? undefined : t.onlyProxied}
+			/>
+		</>
+	),
 	tags: (b) => elbTags(b.LoadBalancerArn),
 	create,
 	actions: (b) => [editAttributes(b), Boolean(b.SecurityGroups?.length) && editSecurityGroups(b)],
@@ -116,6 +146,7 @@ function create(): Action {
 			</>
 		),
 		submit: async ({ Name, Type, Scheme, Subnets, groups }) => {
+			await requireNew(Name, call('elasticloadbalancing/DescribeLoadBalancers', { Names: [Name] }));
 			const SecurityGroups = groups.length ? groups : undefined;
 			await call('elasticloadbalancing/CreateLoadBalancer', { Name, Type, Scheme, Subnets, SecurityGroups });
 			openDetail(loadBalancers, Name);

@@ -1,16 +1,15 @@
-import { useState } from 'preact/hooks';
 import type { LogsMetricFilter as Filter, LogsLogGroup as Group, LogsLogStream as Stream } from '../api.gen';
-import { call, every } from '../lib/api';
+import { call, every, ownARN } from '../lib/api';
 import { bytes, time } from '../lib/format';
-import { type Action, ActionButtons, destructive, form } from '../resource/action';
+import { type Action, destructive, form } from '../resource/action';
 import { Inline, type Option, SelectOne } from '../resource/fields';
 import { type Kind, openDetail, pagesOf } from '../resource/kind';
 import { Section } from '../resource/list';
-import { found, LoadFailure, useResource } from '../resource/load';
+import { found, ifAllowed, requireUnused } from '../resource/load';
 import { logs as t, words } from '../text';
-import { Card, Copied } from '../ui/basic';
 import { Text } from '../ui/form';
 import { keyOptions } from './kms';
+import { Events } from './logevents';
 
 const nameOf = (g: Group) => g.LogGroupName ?? '';
 const at = (ms?: number) => (ms ? time(new Date(ms).toISOString()) : undefined);
@@ -27,18 +26,28 @@ export const logGroups: Kind<Group> = {
 	path: 'logs',
 	text: t,
 	list: (signal) => every('logs/DescribeLogGroups', {}, 'LogGroups', signal),
-	get: async (name, signal) =>
-		found((await call('logs/DescribeLogGroups', { LogGroupIdentifiers: [name] }, signal)).LogGroups?.[0], name),
+	get: async (name, signal) => {
+		// A policy cannot limit DescribeLogGroups to one group. Without it, the group's settings are unknown.
+		const listed = await ifAllowed(call('logs/DescribeLogGroups', { LogGroupIdentifiers: [name] }, signal));
+		return listed
+			? found(listed.LogGroups?.[0], name)
+			: { LogGroupName: name, LogGroupArn: ownARN('logs', `log-group:${name}`) };
+	},
 	id: nameOf,
 	arn: (g) => g.LogGroupArn,
 	columns: [
-		{ name: t.retention, value: (g) => (g.RetentionInDays ? t.days(g.RetentionInDays) : t.forever) },
-		{ name: t.stored, value: (g) => g.StoredBytes ?? 0, show: (g) => bytes(g.StoredBytes ?? 0), wide: true },
+		{ name: t.retention, value: (g) => g.CreationTime && (g.RetentionInDays ? t.days(g.RetentionInDays) : t.forever) },
+		{
+			name: t.stored,
+			value: (g) => g.StoredBytes ?? 0,
+			show: (g) => g.CreationTime && bytes(g.StoredBytes ?? 0),
+			wide: true,
+		},
 	],
-	facts: (g) => [[t.encryption, g.KmsKeyId ?? t.managed]],
+	facts: (g) => [[t.encryption, g.CreationTime && (g.KmsKeyId ?? t.managed)]],
 	sections: (g) => (
 		<>
-			<Events of={g} />
+			<Events group={nameOf(g)} />
 			<Streams of={g} />
 			<Filters of={g} />
 		</>
@@ -92,58 +101,6 @@ function editRetention(g: Group): Action {
 	});
 }
 
-type Search = { FilterPattern: string; LogStreamNamePrefix: string };
-
-const shownEvents = 200;
-
-function Events({ of }: { of: Group }) {
-	const [search, setSearch] = useState<Search>({ FilterPattern: '', LogStreamNamePrefix: '' });
-	const edit = form({
-		name: t.search,
-		initial: search,
-		fields: (bind) => (
-			<>
-				<Text label={t.pattern} hint={t.patternHint} {...bind('FilterPattern')} />
-				<Text label={t.streamPrefix} {...bind('LogStreamNamePrefix')} />
-			</>
-		),
-		submit: async (next) => {
-			await newest(of, next); // so that the form shows what is wrong with a pattern
-			setSearch(next);
-		},
-	});
-	return (
-		<Card title={t.events} actions={<ActionButtons actions={[edit]} />}>
-			<Newest key={JSON.stringify(search)} of={of} search={search} />
-		</Card>
-	);
-}
-
-const newest = (of: Group, { FilterPattern, LogStreamNamePrefix }: Search, signal?: AbortSignal) =>
-	call(
-		'logs/FilterLogEvents',
-		{
-			LogGroupName: nameOf(of),
-			FilterPattern,
-			StartFromHead: false,
-			Limit: shownEvents,
-			...(LogStreamNamePrefix && { LogStreamNamePrefix }),
-		},
-		signal,
-	);
-
-function Newest({ of, search }: { of: Group; search: Search }) {
-	const { data, error } = useResource((signal) => newest(of, search, signal), !search.FilterPattern);
-	const lines = data?.Events?.map((e) => `${new Date(e.Timestamp ?? 0).toISOString()} ${e.LogStreamName} ${e.Message}`);
-	return (
-		<>
-			<LoadFailure of={error} />
-			{data && <p class="quiet">{t.shown(lines?.length ?? 0, search.FilterPattern, !!data.NextToken)}</p>}
-			{!!lines?.length && <Copied text={lines.join('\n')} block />}
-		</>
-	);
-}
-
 function Streams({ of }: { of: Group }) {
 	const LogGroupName = nameOf(of);
 	return (
@@ -182,8 +139,14 @@ function createFilter(LogGroupName: string): Action {
 				<Text label={t.value} hint={t.valueHint} {...bind('MetricValue')} required />
 			</>
 		),
-		submit: ({ FilterName, FilterPattern, ...metric }) =>
-			call('logs/PutMetricFilter', { LogGroupName, FilterName, FilterPattern, MetricTransformations: [metric] }),
+		submit: async ({ FilterName, FilterPattern, ...metric }) => {
+			const all = await every('logs/DescribeMetricFilters', { LogGroupName }, 'MetricFilters');
+			requireUnused(
+				FilterName,
+				all.map((f) => f.FilterName),
+			);
+			await call('logs/PutMetricFilter', { LogGroupName, FilterName, FilterPattern, MetricTransformations: [metric] });
+		},
 	});
 }
 

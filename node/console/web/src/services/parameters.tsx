@@ -7,7 +7,7 @@ import { timeColumn } from '../resource/columns';
 import { Inline, SelectOne } from '../resource/fields';
 import { type Kind, openDetail, pagesOf } from '../resource/kind';
 import { Section } from '../resource/list';
-import { found, LoadFailure } from '../resource/load';
+import { found, ifAllowed, LoadFailure } from '../resource/load';
 import { resource, ssm as t, words } from '../text';
 import { Button, Card, Copied } from '../ui/basic';
 import { Area, Choice, Text } from '../ui/form';
@@ -24,8 +24,11 @@ export const parameters: Kind<Parameter, Detail> = {
 	list: (signal) => every('ssm/DescribeParameters', { MaxResults }, 'Parameters', signal),
 	get: async (Name, signal) => {
 		const ParameterFilters = [{ Key: 'Name', Option: 'Equals', Values: [Name] }];
-		const [parameter] = await every('ssm/DescribeParameters', { ParameterFilters }, 'Parameters', signal);
-		return { ...found(parameter, Name), Name };
+		// A policy cannot limit DescribeParameters to one parameter.
+		const versions =
+			(await ifAllowed(every('ssm/DescribeParameters', { ParameterFilters }, 'Parameters', signal))) ??
+			(await every('ssm/GetParameterHistory', { Name }, 'Parameters', signal));
+		return { ...found(versions.at(-1), Name), Name };
 	},
 	id: (p) => p.Name ?? '',
 	arn: (p) => p.ARN,

@@ -3,11 +3,12 @@ import type { SqsMessage as Message, SqsListMessageMoveTasksResultEntry as Task 
 import { call, every } from '../lib/api';
 import { time } from '../lib/format';
 import { type Action, ActionButtons, destructive, form, harmless } from '../resource/action';
+import { type MetricChart, MetricCharts, single } from '../resource/charts';
 import { links, stateColumn } from '../resource/columns';
 import { Inline, Integer, type Option, SelectOne } from '../resource/fields';
 import { type Kind, openDetail, pagesOf } from '../resource/kind';
 import { Section } from '../resource/list';
-import { ifAllowed, inBatches, type Loader } from '../resource/load';
+import { ifAllowed, inBatches, type Loader, requireNew } from '../resource/load';
 import { ResourcePolicy } from '../resource/policy';
 import { sqs as t, words } from '../text';
 import { Card, Copied } from '../ui/basic';
@@ -42,11 +43,24 @@ const count = (name: string, attribute: string) => ({
 const set = (QueueUrl: string, Attributes: Record<string, string>) =>
 	call('sqs/SetQueueAttributes', { QueueUrl, Attributes });
 
-export const queues: Kind<Queue> = {
+const charts: MetricChart[] = [
+	{
+		title: t.backlog,
+		stat: 'Maximum',
+		lines: { ApproximateNumberOfMessagesVisible: t.available, ApproximateNumberOfMessagesNotVisible: t.inFlight },
+	},
+	{ title: t.perMinute, stat: 'Sum', lines: { NumberOfMessagesSent: t.sent, NumberOfMessagesDeleted: t.deleted } },
+	single(t.oldest, 'ApproximateAgeOfOldestMessage', 'Maximum'),
+];
+
+export const queues: Kind<Queue, Queue & { url?: string }> = {
 	path: 'queues',
 	text: t,
 	list,
-	get,
+	get: async (QueueName, signal) => ({
+		...(await get(QueueName, signal)),
+		url: (await ifAllowed(call('sqs/GetQueueUrl', { QueueName }, signal)))?.QueueUrl,
+	}),
 	poll: true,
 	id: (q) => q.QueueUrl,
 	arn: (q) => q.has.QueueArn,
@@ -67,7 +81,13 @@ export const queues: Kind<Queue> = {
 	],
 	sections: (q) => (
 		<>
+			{q.url && (
+				<Card title={t.url}>
+					<Copied text={q.url} block />
+				</Card>
+			)}
 			<Messages of={q} />
+			<MetricCharts namespace="AWS/SQS" dimension={{ Name: 'QueueName', Value: q.QueueUrl }} charts={charts} />
 			<Redrives of={q} />
 			<ResourcePolicy
 				load={async (signal) => ({ policy: (await get(q.QueueUrl, signal)).has.Policy })}
@@ -109,6 +129,7 @@ function create(): Action {
 		submit: async ({ name, fifo, KmsMasterKeyId }) => {
 			const QueueName = fifo ? name.trim().replace(/(\.fifo)?$/, '.fifo') : name.trim();
 			const Attributes = { ...(fifo && { FifoQueue: 'true' }), ...(KmsMasterKeyId && { KmsMasterKeyId }) };
+			await requireNew(QueueName, call('sqs/GetQueueUrl', { QueueName }));
 			await call('sqs/CreateQueue', { QueueName, Attributes });
 			openDetail(queues, QueueName);
 		},

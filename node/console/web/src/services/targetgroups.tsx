@@ -9,7 +9,7 @@ import { linkColumn, links, stateColumn } from '../resource/columns';
 import { Inline, Integer, SelectMany, SelectOne, splitLines } from '../resource/fields';
 import { type Kind, openDetail, pagesOf } from '../resource/kind';
 import { Section } from '../resource/list';
-import { found } from '../resource/load';
+import { found, requireNew } from '../resource/load';
 import { resource, elb as t, words } from '../text';
 import { Area, Choice, Text, Tick } from '../ui/form';
 import { attributeList, elbTags, httpProtocols, isHTTP, listTargetGroups, nameInARN, networkProtocols } from './elb';
@@ -86,6 +86,7 @@ function create(): Action {
 			</>
 		),
 		submit: async (v) => {
+			await requireNew(v.Name, call('elasticloadbalancing/DescribeTargetGroups', { Names: [v.Name] }));
 			await call('elasticloadbalancing/CreateTargetGroup', { ...v, Port: Number(v.Port) });
 			openDetail(targetGroups, v.Name);
 		},

@@ -1,14 +1,16 @@
 import type { SnsSubscription as Subscription } from '../api.gen';
-import { call, every } from '../lib/api';
+import { call, every, ownARN } from '../lib/api';
 import { type Action, destructive, form } from '../resource/action';
 import { type Option, SelectOne } from '../resource/fields';
 import { type Kind, openDetail, pagesOf } from '../resource/kind';
 import { Section } from '../resource/list';
-import { found, ifAllowed, inBatches } from '../resource/load';
+import { ifAllowed, inBatches, requireNew } from '../resource/load';
+import { Obstacles } from '../resource/obstacles';
 import { ResourcePolicy } from '../resource/policy';
 import { sns as t, words } from '../text';
 import { Area, Text, Tick } from '../ui/form';
 import { keyOptions } from './kms';
+import { closedQueues } from './queuepolicy';
 
 type Topic = { TopicArn: string; has: Record<string, string | undefined> };
 
@@ -33,10 +35,7 @@ export const topics: Kind<Topic> = {
 			await listARNs(signal),
 			async (TopicArn) => (await ifAllowed(describe(TopicArn, signal))) ?? { TopicArn, has: {} },
 		),
-	get: async (name, signal) => {
-		const arn = (await listARNs(signal)).find((other) => nameOf(other) === name);
-		return describe(found(arn, name), signal);
-	},
+	get: (name, signal) => describe(ownARN('sns', name), signal),
 	id: (x) => nameOf(x.TopicArn),
 	arn: (x) => x.TopicArn,
 	columns: [
@@ -47,6 +46,7 @@ export const topics: Kind<Topic> = {
 	facts: (x) => [[t.encryption, x.has.KmsMasterKeyId ?? t.managed]],
 	sections: (x) => (
 		<>
+			<Obstacles find={(signal) => closedQueues(x.TopicArn, signal)} />
 			<Subscriptions of={x} />
 			<ResourcePolicy
 				load={async (signal) => ({ policy: (await describe(x.TopicArn, signal)).has.Policy })}
@@ -80,6 +80,7 @@ function create(): Action {
 		),
 		submit: async ({ name, fifo, ...rest }) => {
 			const Name = fifo ? name.trim().replace(/(\.fifo)?$/, '.fifo') : name.trim();
+			await requireNew(Name, call('sns/GetTopicAttributes', { TopicArn: ownARN('sns', Name) }));
 			await call('sns/CreateTopic', { Name, Attributes: { ...rest, FifoTopic: String(fifo) } });
 			openDetail(topics, Name);
 		},
@@ -125,7 +126,7 @@ function subscribe({ TopicArn }: Topic): Action {
 			call('sns/Subscribe', {
 				TopicArn,
 				Protocol,
-				Endpoint: Endpoint.trim(),
+				Endpoint: Protocol === 'sqs' && !Endpoint.includes(':') ? ownARN('sqs', Endpoint.trim()) : Endpoint.trim(),
 				Attributes: { RawMessageDelivery: String(raw), FilterPolicy },
 			}),
 	});

@@ -18,6 +18,7 @@ import {
 	Network,
 	Scaling,
 	Server,
+	ShieldCheck,
 	SlidersHorizontal,
 	Split,
 	Target,
@@ -93,6 +94,7 @@ export const pageGroups: { name?: string; pages: PageEntry[] }[] = [
 		pages: [
 			page('access', shell.access, Users, () => import('../access/page')),
 			page('kms', shell.kms, LockKeyhole, () => import('../services/kms')),
+			page('certificates', shell.certificates, ShieldCheck, () => import('../services/certificates')),
 			page('secrets', shell.secrets, Vault, () => import('../services/secrets')),
 			page('credentials', shell.credentials, UserLock, () => import('../access/credentials')),
 		],

@@ -20,10 +20,9 @@ function moment(seconds: number): string {
 	return at.getHours() + at.getMinutes() === 0 ? day.format(at) : clock.format(at);
 }
 
-const least = 300; // seconds that are shown at least
-
 // within returns the time range of a chart, which ends at its last value.
-function within(times: number[]): [number, number] {
+function within(times: number[], daily: boolean): [number, number] {
+	const least = daily ? 7 * 86400 : 300; // seconds that are shown at least
 	const last = times.at(-1) ?? Date.now() / 1000;
 	return [Math.min(times[0] ?? last, last - least), last];
 }
@@ -53,12 +52,14 @@ export default function Chart({
 	unit,
 	height = 180,
 	most,
+	daily = false,
 }: {
 	label: string;
 	times: number[];
 	series: Series[];
 	unit: (n: number) => string;
 	height?: number;
+	daily?: boolean; // one value for each date
 	most?: number; // the top of the scale, if it is fixed
 }) {
 	const place = useRef<HTMLDivElement>(null);
@@ -95,7 +96,14 @@ export default function Chart({
 					})),
 				],
 				axes: [
-					{ ...axis, label: words.localTime, size: 26, gap: 9, incrs: timeSteps, values: (_, ticks) => ticks.map(moment) },
+					{
+						...axis,
+						label: daily ? words.day : words.localTime,
+						size: 26,
+						gap: 9,
+						incrs: timeSteps.filter((s) => !daily || s >= 86400),
+						values: (_, ticks) => ticks.map(moment),
+					},
 					{
 						...axis,
 						label,
@@ -107,7 +115,7 @@ export default function Chart({
 				],
 				padding: [10, 20, 0, 2],
 				scales: {
-					x: { range: () => within(latest.current.times) },
+					x: { range: () => within(latest.current.times, daily) },
 					y: { range: (_, __, max) => [0, most ?? Math.max(max * 1.1, 1)] },
 				},
 				legend: { show: false },

@@ -16,7 +16,7 @@ import {
 } from '@tanstack/preact-table';
 import { ArrowDown, ArrowUp, Search } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useMemo } from 'preact/hooks';
+import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { place, query } from '../lib/router';
 import { search, words } from '../text';
 import { Button, Loading } from './basic';
@@ -45,7 +45,7 @@ export interface Column<T> {
 
 interface TableProps<T> {
 	label: string;
-	rows: T[] | undefined; // undefined while they are loading
+	rows: T[] | null | undefined; // undefined while they are loading, and null if that has failed
 	columns: Column<T>[];
 	id: (row: T) => string;
 	empty: ComponentChildren;
@@ -102,12 +102,21 @@ export function Table<T extends object>(props: TableProps<T>) {
 		}
 	}, [linked]);
 	const { rowSelection, globalFilter } = table.state;
+	const chosen = useRef<T[] | undefined>(undefined);
 	useEffect(() => {
-		choose?.(data.filter((row) => rowSelection[id(row)]));
+		// choose renders the page, which may pass a new array of the same rows. Only a real change ends that cycle.
+		const now = data.filter((row) => rowSelection[id(row)]);
+		if (now.length !== chosen.current?.length || now.some((row, i) => row !== chosen.current?.[i])) {
+			chosen.current = now;
+			choose?.(now);
+		}
 	}, [rowSelection, data]);
 
 	if (rows === undefined) {
 		return <Loading />;
+	}
+	if (rows === null) {
+		return props.tools ? <div class="table-tools">{props.tools}</div> : null;
 	}
 	const searchable = (rows.length > few || Boolean(globalFilter)) && !props.partial;
 	const shown = table.getRowModel().rows;

@@ -97,6 +97,10 @@ export const cluster = {
 	memory: 'Memory',
 	requests: 'Requests/s',
 	daemon: 'Daemon',
+	disks: 'Disks',
+	directory: 'Directory',
+	shards: 'Shards',
+	space: 'Space',
 };
 
 export const maintenance = {

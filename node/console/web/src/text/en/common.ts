@@ -35,4 +35,5 @@ export const words = {
 	tagWithoutKey: 'A tag has a value but no key. Enter a key or remove the tag.',
 	localTime: 'Local time',
 	noData: 'No data yet',
+	day: 'Day',
 };

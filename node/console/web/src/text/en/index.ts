@@ -1,11 +1,14 @@
 export { access } from './access';
+export { acm } from './acm';
 export { cluster, maintenance, pools } from './cluster';
 export { words } from './common';
+export { connectivity } from './connectivity';
 export { images } from './images';
 export { instances } from './instances';
 export { iso } from './iso';
 export { networks } from './networks';
 export { objects } from './objects';
+export { restore, usage } from './operations';
 export { overview } from './overview';
 export { credentials, resource, search } from './resource';
 export { autoscaling, cloudwatch, dlm, elb, kms, logs, rbin, rds, route53, secretsmanager, sns, sqs, ssm } from './services';

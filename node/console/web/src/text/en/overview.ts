@@ -8,7 +8,7 @@ export const overview = {
 	traffic: 'Traffic',
 	received: 'received',
 	sent: 'sent',
-	storage: 'Storage',
+	storage: 'Usable storage',
 	storageOf: (free: string, total: string) => `${free} free of ${total}`,
 	processors: 'Instance vCPUs',
 	memory: 'Instance memory',
@@ -31,4 +31,11 @@ export const overview = {
 	volumes: 'Volumes',
 	networks: 'VPCs',
 	users: 'Users',
+	usedSpace: 'Used',
+	noTrend: 'The trend appears on the second day.',
+	notGrowing: 'Usage is not growing.',
+	growing: (size: string, days: number) =>
+		`Growing by ${size} a day: full in ${days > 730 ? 'over two years' : `about ${days} day${days === 1 ? '' : 's'}`}.`,
+	noBackup: 'The cluster has data, but no scheduled backup of it.',
+	scheduleBackups: 'Schedule backups',
 };

@@ -26,6 +26,7 @@ export const resource = {
 	vpc: 'VPC',
 	zone: 'Availability Zone',
 	zones: 'Availability Zones',
+	metrics: 'Metrics',
 };
 
 export const search = {

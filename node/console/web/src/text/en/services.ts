@@ -48,10 +48,10 @@ export const elb = {
 	redirect: (url: string) => `Redirect to ${url}`,
 	fixedResponse: (status?: string) => `Fixed response ${status}`,
 	securityPolicy: 'Security policy',
-	certificate: 'Certificate ARN',
+	certificate: 'Certificate',
 	certificateHint: 'An ACM certificate or an IAM server certificate',
 	rules: 'Rules',
-	noRules: 'All requests get the default action. Add rules with aws elbv2 create-rule.',
+	noRules: 'All requests get the default action.',
 	listener: 'Listener',
 	priority: 'Priority',
 	conditions: 'Conditions',
@@ -83,6 +83,29 @@ export const elb = {
 	noTargets: 'Select at least one target.',
 	deregister: 'Deregister target',
 	deregisterWarning: (id?: string) => `${id} will receive no new connections.`,
+	traffic: 'Traffic',
+	newFlows: 'New flows per minute',
+	onlyProxied: 'No metrics yet. Only traffic with TLS, Proxy Protocol or IPv6 is measured.',
+	requests: 'Requests per minute',
+	allRequests: 'all',
+	targetErrors: 'target 5xx',
+	ownErrors: 'load balancer 5xx',
+	responseTime: 'Target response time',
+	addRule: 'Add rule',
+	editRule: 'Edit rule',
+	deleteRule: 'Delete rule',
+	deleteRuleWarning: 'Its requests go to the next matching rule, or get the default action.',
+	priorityHint: 'The lowest number is evaluated first.',
+	hosts: 'Host headers',
+	paths: 'Path patterns',
+	patternsHint: 'Separate alternatives with spaces. * matches anything.',
+	keepAction: 'Keep the current action',
+	ruleActions: {
+		forward: 'Forward to a target group',
+		redirect: 'Redirect to HTTPS',
+		'fixed-response': 'Return a fixed response',
+	},
+	statusCode: 'Status code',
 };
 
 export const autoscaling = {
@@ -311,6 +334,12 @@ export const sqs = {
 	started: 'Started',
 	moved: 'Messages moved',
 	failure: 'Failure reason',
+	url: 'Queue URL',
+	backlog: 'Queued messages',
+	perMinute: 'Messages per minute',
+	sent: 'Sent',
+	deleted: 'Deleted',
+	oldest: 'Oldest message (seconds)',
 };
 
 export const sns = {
@@ -341,9 +370,7 @@ export const sns = {
 	protocols: { email: 'E-mail', 'email-json': 'E-mail as JSON', https: 'HTTPS', http: 'HTTP', sqs: 'SQS' },
 	endpoint: 'Endpoint',
 	endpointHint: (protocol: string) =>
-		protocol === 'sqs'
-			? 'The ARN of a queue whose policy allows sns.amazonaws.com.'
-			: 'It gets a link to confirm the subscription.',
+		protocol === 'sqs' ? 'The name or ARN of a queue.' : 'It gets a link to confirm the subscription.',
 	raw: 'Raw message delivery',
 	rawHint: 'Sends the message without its JSON envelope.',
 	filter: 'Filter policy',
@@ -373,8 +400,7 @@ export const logs = {
 	pattern: 'Filter pattern',
 	patternHint: 'For example ERROR, or { $.status >= 500 }.',
 	streamPrefix: 'Stream name prefix',
-	shown: (n: number, pattern: string, more: boolean) =>
-		`${n === 1 ? '1 event' : `${n} events`}${pattern && ` for ${pattern}`}, newest first.${more ? ' Use the CLI to read older ones.' : ''}`,
+	shown: (n: number, pattern: string) => `${n === 1 ? '1 event' : `${n} events`}${pattern && ` for ${pattern}`}, newest first.`,
 	streams: 'Latest streams',
 	lastEvent: 'Last event',
 	removeStream: 'Delete stream',
@@ -387,6 +413,11 @@ export const logs = {
 	metric: 'Metric name',
 	value: 'Metric value',
 	valueHint: 'A number, or a field such as $.latency.',
+	from: 'From',
+	to: 'To',
+	newer: 'Newer events',
+	older: 'Older events',
+	follow: 'Follow',
 };
 
 export const rds = {
@@ -434,6 +465,9 @@ export const rds = {
 	removeSnapshotWarning: 'It can no longer be restored.',
 	yes: 'Yes',
 	no: 'No',
+	cpu: 'CPU utilization',
+	connections: 'Connections',
+	freeStorage: 'Free storage',
 };
 
 export const cloudwatch = {
