@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
+	"hive/node/admin"
 	"hive/test/guest"
 	"hive/test/rig"
 )
@@ -26,7 +27,7 @@ import (
 // TestAGuestKeepsItsTPMAndItsSecureBoot has a guest with signed loaders keep a secret in its TPM, while it moves, loses its daemon and then its
 // node. A guest with an unsigned loader does not boot, though its image has only been made of such an instance.
 //
-//hive:test guests 6m
+//hive:test guests 7m
 func TestAGuestKeepsItsTPMAndItsSecureBoot(t *testing.T) {
 	l := newLab(t, 3, func(o *rig.Options) { o.Zones = 1 })
 	l.keyFile = filepath.Join(l.dir, "key")
@@ -80,6 +81,16 @@ func TestAGuestKeepsItsTPMAndItsSecureBoot(t *testing.T) {
 	trusted("after a stop, a start and the loss of its node", "stopping")
 	endorsed(t, l, id)
 	must(t, l.StartAll(soon(t)))
+
+	backup := "HIVE_DIR=" + l.Nodes[0].Dir + " " + program(t) + " backup "
+	sh(t, l.dir, "mkdir backups; "+backup+"key >backup.key; "+backup+"create --data --to $PWD/backups")
+	l.terminateAll(t)
+	var job admin.RestoreJob
+	hiveJSON(t, l.Nodes[1], &job, "backup", "restore-resource", "instance", id,
+		"--from", l.dir+"/backups", "--key", l.dir+"/backup.key")
+	id = job.Restored
+	l.bootedSigned(t, id)
+	trusted("after a restore", "stopping")
 	l.terminateAll(t)
 }
 

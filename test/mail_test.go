@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,7 +20,9 @@ import (
 func TestAnAlarmReachesAMailbox(t *testing.T) {
 	for scheme, tls := range map[string]string{"smtp": "--smtp-require-starttls", "smtps": "--smtp-require-tls"} {
 		t.Run(scheme, func(t *testing.T) {
-			box := newMailbox(t, tls)
+			ips, err := rig.Loopback(1)
+			must(t, err)
+			box := newMailbox(t, ips[0], nil, tls)
 			c := form(t, 3, func(o *rig.Options) {
 				o.Env = func(int) []string { return []string{"SSL_CERT_FILE=" + box.dir + "/mail.pem"} }
 			})
@@ -50,15 +53,15 @@ func TestAnAlarmReachesAMailbox(t *testing.T) {
 // mailbox is an SMTP server that keeps its messages. Its certificate is mail.pem in dir.
 type mailbox struct{ dir, ip string }
 
-func newMailbox(t *testing.T, flags ...string) mailbox {
-	ips, err := rig.Loopback(1)
-	must(t, err)
-	box := mailbox{shortDir(t), ips[0]}
+// newMailbox starts the server within wrap, such as ip netns exec.
+func newMailbox(t *testing.T, ip string, wrap []string, flags ...string) mailbox {
+	box := mailbox{shortDir(t), ip}
 	sh(t, box.dir, "openssl req -x509 -newkey ed25519 -noenc -subj /CN=mail -addext subjectAltName=IP:"+box.ip+
 		" -keyout mail.key -out mail.pem")
-	server := exec.Command("../.tools/mailpit/bin/mailpit", append(flags, "--disable-version-check", "--smtp-disable-rdns",
-		"--smtp-strict-rfc-headers", "--listen="+box.ip+":8025", "--smtp="+box.ip+":1025", "--database="+box.dir+"/mail.db",
-		"--smtp-tls-cert="+box.dir+"/mail.pem", "--smtp-tls-key="+box.dir+"/mail.key")...)
+	argv := slices.Concat(wrap, []string{"../.tools/mailpit/bin/mailpit", "--disable-version-check", "--smtp-disable-rdns",
+		"--smtp-strict-rfc-headers", "--listen=" + box.ip + ":8025", "--smtp=" + box.ip + ":1025", "--database=" + box.dir + "/mail.db",
+		"--smtp-tls-cert=" + box.dir + "/mail.pem", "--smtp-tls-key=" + box.dir + "/mail.key"}, flags)
+	server := exec.Command(argv[0], argv[1:]...)
 	server.Env = []string{"MP_SMTP_AUTH=cloud:p@ssword"}
 	must(t, server.Start())
 	t.Cleanup(func() {
