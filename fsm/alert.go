@@ -10,8 +10,8 @@ const (
 type AlertSettings struct {
 	Meta
 	Emails      []string `cbor:"1,keyasint,omitempty"`
-	Webhook     []byte   `cbor:"2,keyasint,omitempty"`
-	Heartbeat   []byte   `cbor:"3,keyasint,omitempty"`
+	Webhook     []byte   `cbor:"2,keyasint,omitempty"` // a sealed URL
+	Heartbeat   []byte   `cbor:"3,keyasint,omitempty"` // a sealed URL
 	SilentUntil int64    `cbor:"4,keyasint,omitempty"` // Unix seconds
 }
 

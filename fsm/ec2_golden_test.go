@@ -47,7 +47,8 @@ var added = map[string][]string{
 	"SecurityGroup":   {"Ruled"},
 	"Interface":       {"Secondary", "Description", "AnySource", "Kept", "Attachment", "Attached", "Device", "PublicOnStart", "State", "Forced", "Prefixes", "Permissions", "Six", "SixPrefixes", "PrimarySix", "Manager"},
 
-	"LaunchInstances": {"Existing", "Lent", "SpotRequests", "Fleet"},
+	"LaunchInstances": {"Existing", "Lent", "SpotRequests", "Fleet", "Restored"},
+	"Certificate":     {"RetryAfter"},
 	"HostedZone":      {"DelegationSet", "Authorized"},
 	"RecordSet":       {"Weight", "Failover", "Region", "HealthCheck", "AliasZone", "AliasTarget"},
 

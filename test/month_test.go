@@ -89,6 +89,7 @@ virtio1: local-lvm:vm-100-disk-1
 	m.instance = m.run(`umask 077; aws ec2 create-key-pair --key-name lab --key-type ed25519 --query KeyMaterial >key
 		aws ec2 enable-ebs-encryption-by-default >/dev/null
 		gzip -1 <vzdump-qemu-100.vma | hive instance import - --key-name lab`)
+	m.instance = m.instance[strings.LastIndex(m.instance, "\n")+1:] // after the progress
 	m.checkMachine()
 	m.lab.on(t, m.instance, "echo order 7 >/root/orders; sync")
 }

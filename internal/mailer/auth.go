@@ -43,19 +43,22 @@ func CheckURL(text string) (expected string) {
 	return ""
 }
 
-func (m *Mailer) authentication(ctx context.Context, server Server, u *url.URL) ([]mail.Option, error) {
+func (m *Mailer) cachedTokens(ctx context.Context, server Server, u *url.URL) oauth2.TokenSource {
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	if server != m.last {
 		m.last, m.tokens = server, m.tokenSource(ctx, u)
 	}
-	tokens := m.tokens
-	m.mu.Unlock()
+	return m.tokens
+}
+
+func (m *Mailer) authentication(ctx context.Context, server Server, u *url.URL) ([]mail.Option, error) {
 	if u.User == nil {
 		return []mail.Option{mail.WithTLSPolicy(mail.TLSOpportunistic)}, nil
 	}
 	method := mail.SMTPAuthAutoDiscover
 	password, _ := u.User.Password()
-	if tokens != nil {
+	if tokens := m.cachedTokens(ctx, server, u); tokens != nil {
 		token, err := tokens.Token()
 		if err != nil {
 			return nil, fmt.Errorf("cannot get an OAuth access token: %w", err)

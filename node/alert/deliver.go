@@ -72,9 +72,7 @@ func (m *Manager) deliver(ctx context.Context, status admin.Status) (tried bool)
 	owed := []string{toHeartbeat}
 	var sending supervise.WaitGroup
 	for to, send := range all {
-		m.mu.Lock()
-		due, failed := m.ledger.due(to), m.failures[to].last
-		m.mu.Unlock()
+		due, failed := m.pending(to)
 		if len(due) == 0 {
 			continue
 		}
@@ -91,6 +89,12 @@ func (m *Manager) deliver(ctx context.Context, status admin.Status) (tried bool)
 	sending.Wait()
 	m.keepFailures(owed)
 	return tried
+}
+
+func (m *Manager) pending(to string) (due []entry, lastFailure time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.ledger.due(to), m.failures[to].last
 }
 
 func (m *Manager) settle(to string, sent []entry, err error) {

@@ -52,11 +52,14 @@ func (s *Service) IssuerKeys(ctx context.Context, url, keyID string) ([]jose.JSO
 	return keys, nil
 }
 
-func (k *issuerKeys) get(keyID string, fetch func() ([]jose.JSONWebKey, error)) ([]jose.JSONWebKey, error) {
+func (k *issuerKeys) due(keyID string) bool {
 	k.mu.Lock()
-	due := time.Since(k.tried) > refetchAfter && (time.Since(k.fetched) > discoveryLife || len(k.set.Key(keyID)) == 0)
-	k.mu.Unlock()
-	if due {
+	defer k.mu.Unlock()
+	return time.Since(k.tried) > refetchAfter && (time.Since(k.fetched) > discoveryLife || len(k.set.Key(keyID)) == 0)
+}
+
+func (k *issuerKeys) get(keyID string, fetch func() ([]jose.JSONWebKey, error)) ([]jose.JSONWebKey, error) {
+	if k.due(keyID) {
 		k.fetching.Do("", func() (any, error) { k.record(fetch()); return nil, nil }) //nolint:errcheck // k has the error
 	}
 	k.mu.Lock()

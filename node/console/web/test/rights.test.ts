@@ -7,7 +7,9 @@ import { shows } from './resources';
 const idle = /^\/$|tab=simulator/;
 
 async function openAll(v: Visit, name: string, explanation: RegExp) {
-	const paths = await v.page.locator('nav a[href^="/"]').evaluateAll((all) => all.map((a) => a.getAttribute('href') ?? ''));
+	const paths = await v.page
+		.locator('nav a[href^="/"]:not([href$=".txt"])')
+		.evaluateAll((all) => all.map((a) => a.getAttribute('href') ?? ''));
 	assert(paths.length > 20, `the navigation has only ${paths}`);
 	const explains = async () => {
 		await settled(v);

@@ -1,6 +1,7 @@
 // Submits every form of KMS, Parameter Store, Secrets Manager, SQS, SNS, logs, Route 53, alarms, snapshot schedules and
 // the Recycle Bin.
 import { strict as assert } from 'node:assert';
+import type { Operations } from '../src/api.gen';
 import { api, env, fill, flow, open, press, step, type Visit, write } from './lab';
 import { act, confirmDelete, gone, jump, retag, review, reviewWithList, search, shows, until } from './resources';
 
@@ -101,8 +102,16 @@ async function secrets(v: Visit) {
 	await api(v, 'secretsmanager/DeleteSecret', { SecretId, ForceDeleteWithoutRecovery: true });
 }
 
-// The engine's disk is blank, so the database stays in the status creating.
+// The engine's disk is blank, so the database stays in the status creating. The test supplies its endpoint.
 async function databases(v: Visit) {
+	await v.page.route(/DescribeDBInstances$/, async (route) => {
+		const response = await route.fetch();
+		const json: Operations['rds/DescribeDBInstances']['out'] = await response.json();
+		for (const db of json.DBInstances ?? []) {
+			db.Endpoint = { Address: 'shop.example.com', Port: 5432 };
+		}
+		await route.fulfill({ response, json });
+	});
 	await open(v, '/databases');
 	await act(v, 'Create database', { wrong: { Name: 'my shop', 'Deletion protection': true }, right: { Name: 'Shop' } });
 	const storage = 'Storage (GiB)';
@@ -113,6 +122,7 @@ async function databases(v: Visit) {
 	await gone(v, 'Allow access from the VPC');
 	await confirmDelete(v, 'Delete database', 'shop');
 	await gone(v, 'shop');
+	await v.page.unrouteAll({ behavior: 'wait' });
 }
 
 async function queues(v: Visit) {

@@ -135,7 +135,7 @@ function Jobs() {
 			columns={[
 				{ name: t.resource, value: (j) => j.source },
 				stateColumn((j: RestoreJob) => j.state),
-				{ name: t.progress, value: (j) => t.of(bytes(j.copied_bytes), bytes(j.verified_bytes)) },
+				{ name: t.progress, value: (j) => (j.verified_bytes ? t.of(bytes(j.copied_bytes), bytes(j.verified_bytes)) : undefined) },
 				{ name: t.result, value: (j) => j.restored, show: (j) => stacked([j.error ?? j.restored, ...(j.notes ?? [])]) },
 			]}
 			rowActions={(j) => [running(j) && harmless(t.cancel, t.cancelEffect, () => operate('DELETE', `backup/restores/${j.id}`))]}
