@@ -43,7 +43,8 @@ func CheckURL(text string) (expected string) {
 	return ""
 }
 
-func (m *Mailer) cachedTokens(ctx context.Context, server Server, u *url.URL) oauth2.TokenSource {
+// use notes the current server, and returns its source of OAuth tokens, if it needs one.
+func (m *Mailer) use(ctx context.Context, server Server, u *url.URL) oauth2.TokenSource {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if server != m.last {
@@ -53,12 +54,13 @@ func (m *Mailer) cachedTokens(ctx context.Context, server Server, u *url.URL) oa
 }
 
 func (m *Mailer) authentication(ctx context.Context, server Server, u *url.URL) ([]mail.Option, error) {
+	tokens := m.use(ctx, server, u)
 	if u.User == nil {
 		return []mail.Option{mail.WithTLSPolicy(mail.TLSOpportunistic)}, nil
 	}
 	method := mail.SMTPAuthAutoDiscover
 	password, _ := u.User.Password()
-	if tokens := m.cachedTokens(ctx, server, u); tokens != nil {
+	if tokens != nil {
 		token, err := tokens.Token()
 		if err != nil {
 			return nil, fmt.Errorf("cannot get an OAuth access token: %w", err)

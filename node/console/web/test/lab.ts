@@ -140,6 +140,9 @@ export async function shot(v: Visit, name: string, fullPage = false): Promise<vo
 	const dir = process.env.HIVE_SHOTS;
 	if (dir) {
 		mkdirSync(dir, { recursive: true });
+		if (fullPage) {
+			await v.page.evaluate(() => scrollTo(0, 0)); // or the sticky header covers the content
+		}
 		await v.page.screenshot({ path: join(dir, `${name}.png`), fullPage });
 	}
 }

@@ -55,7 +55,7 @@ await flow(async (root) => {
 		[`/queues/${name}`]: 'Send message',
 		[`/topics/${name}`]: 'Publish message',
 		[`/logs/${name}`]: 'Filter events',
-		[`/parameters/${name}`]: 'Show value',
+		[`/parameters/${name}`]: 'Edit parameter',
 		[`/secrets/${name}`]: 'Set value',
 		[`/kms/${key?.KeyId}`]: 'Edit key policy',
 	})) {

@@ -191,5 +191,5 @@ export async function ask<T>(method: string, path: string, body?: unknown, signa
 
 // message is what people read of an error.
 export function message(e: unknown): string {
-	return e instanceof Error ? e.message : String(e);
+	return e instanceof Error ? e.message.replace(/ Encoded authorization failure message: \S*/, '') : String(e);
 }

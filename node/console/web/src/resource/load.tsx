@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks';
-import { ApiError } from '../lib/api';
+import { ApiError, message } from '../lib/api';
 import { type Loaded, useLoad } from '../lib/load';
 import { store } from '../lib/store';
 import { resource } from '../text';
@@ -64,7 +64,7 @@ export function LoadFailure({ of }: { of: unknown }) {
 	}
 	return (
 		<Notice tone="warn" title={resource.denied}>
-			<p>{of.message.replace(/ Encoded authorization failure message: .*/s, '')}</p>
+			<p>{message(of)}</p>
 			<p>{resource.deniedHint}</p>
 		</Notice>
 	);
