@@ -120,7 +120,7 @@ func (m *month) useNames() {
 }
 
 func (m *month) scheduleBackups() {
-	m.await(`"$HIVE" status`, "no backup")
+	m.await(`"$HIVE" status`, "no scheduled backup")
 	m.run(`hive backup key >backup.key; mkdir backups; hive backup schedule --every 1h --keep 24 --data --to "$PWD/backups"`)
 	m.await(`"$HIVE" backup browse --key backup.key`, "instance.*"+m.instance)
 }
