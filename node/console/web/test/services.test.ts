@@ -120,9 +120,10 @@ async function databases(v: Visit) {
 	await reviewWithList(v, 'database', 'shop');
 	await act(v, 'Allow access from the VPC');
 	await gone(v, 'Allow access from the VPC');
+	await v.page.unrouteAll({ behavior: 'wait' });
+	await v.page.reload();
 	await confirmDelete(v, 'Delete database', 'shop');
 	await gone(v, 'shop');
-	await v.page.unrouteAll({ behavior: 'wait' });
 }
 
 async function queues(v: Visit) {
