@@ -30,7 +30,7 @@ type month struct {
 
 // TestTheFirstMonth follows the manual from the import of a machine to its restore.
 //
-//hive:test clients 8m mailpit
+//hive:test clients 5m mailpit
 func TestTheFirstMonth(t *testing.T) {
 	m := &month{endpointSite: newEndpointSite(t, 3), data: make([]byte, 4<<20)}
 	rand.Read(m.data)

@@ -3,7 +3,7 @@ import { strict as assert } from 'node:assert';
 import { api, flow, open, settled, shot, signIn, step, type Visit, visit } from './lab';
 import { shows } from './resources';
 
-// These request nothing until the user does.
+// The overview shows dashes for what it cannot count, and the simulator requests nothing at first.
 const idle = /^\/$|tab=simulator/;
 
 async function openAll(v: Visit, name: string, explanation: RegExp) {
