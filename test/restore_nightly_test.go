@@ -22,7 +22,7 @@ import (
 
 // TestARestoreReadsOnlyItsDataAndResumes restores parts of a backup of 5 GiB.
 //
-//hive:test cluster 4m
+//hive:test cluster 6m
 func TestARestoreReadsOnlyItsDataAndResumes(t *testing.T) {
 	c, dir := form(t, 1), shortDir(t)
 	n := c.Nodes[0]

@@ -2,8 +2,8 @@
 // HIVE_SPARE_NODE names a fourth node, which is removed. HIVE_BACKUPS is an empty directory.
 // HIVE_RECIPIENT and HIVE_BACKUP_KEY are an age key pair.
 import { strict as assert } from 'node:assert';
-import type { Account, Key, Problem, Status } from '../src/api.gen';
-import { api, env, flow, open, patience, press, step, submit } from './lab';
+import type { Account, Capacity, Key, Problem, Status } from '../src/api.gen';
+import { api, env, flow, open, patience, press, request, shot, step, submit } from './lab';
 import { act, confirmDelete, gone, jump, operator, review, shows, until } from './resources';
 
 await flow(async (v) => {
@@ -94,6 +94,21 @@ await flow(async (v) => {
 		await shows(v, 'completed');
 		assert.equal((await api(v, 'secretsmanager/GetSecretValue', { SecretId: 'copy' })).SecretString, 'hunter1');
 		await review(v, 'backups');
+	});
+	await step(v, 'usage, and the trend of a cluster that was empty ten days ago', async () => {
+		assert.match(await request(v, 'GET', '/-/operate/v1/usage.csv'), /^day,account_id,/);
+		const now = { usable_bytes: 100 * 2 ** 30, free_bytes: 80 * 2 ** 30 };
+		const status = { ...(await operator<Status>(v, 'status')), capacity: now };
+		const history: Capacity[] = [
+			{ ...now, day: '2026-12-01', free_bytes: now.usable_bytes },
+			{ ...now, day: '2026-12-11' },
+		];
+		await page.route(/\/v1\/status/, (route) => route.fulfill({ json: status }));
+		await page.route(/\/v1\/capacity/, (route) => route.fulfill({ json: history }));
+		await open(v, '/');
+		await shows(v, 'Growing by 2 GiB a day: full in about 40 days.');
+		await shot(v, 'trend');
+		await page.unrouteAll({ behavior: 'wait' });
 	});
 	await step(v, 'key rotation', async () => {
 		const key = async () => (await operator<Key[]>(v, 'keys')).find((k) => k.kind === 'settings');

@@ -237,7 +237,8 @@ export async function submit(v: Visit, action: string, { wrong, error, right, re
 	let refused = false;
 	const refuser = (route: Route) => {
 		const url = route.request().url();
-		const reads = route.request().method() === 'GET' || /\/(Describe|Filter|Get|List|Head|Lookup)\w*$|\/-\/policy$|\/check$/.test(url);
+		const reads =
+			route.request().method() === 'GET' || /\/(Describe|Filter|Get|List|Head|Lookup)\w*$|\/-\/policy$|\/check$/.test(url);
 		if (refused || !(refuse ? refuse.test(url) : !reads)) {
 			return route.fallback();
 		}

@@ -130,7 +130,7 @@ async function queues(v: Visit) {
 	await api(v, 'sqs/CreateQueue', { QueueName: 'dead.fifo', Attributes: { FifoQueue: 'true' } });
 	await open(v, '/queues');
 	await act(v, 'Create queue', { wrong: { Name: 'dead', FIFO: true }, error: 'is in use', right: { Name: 'jobs' } });
-	await shows(v, /^https?:.*\/jobs\.fifo$/);
+	await shows(v, /^https:.*:9999\/\d{12}\/jobs\.fifo$/);
 	const visibility = 'Visibility timeout (seconds)';
 	await act(v, 'Edit settings', {
 		wrong: { [visibility]: '99999', 'Dead-letter queue': 'dead.fifo', 'Maximum receives': '1' },

@@ -42,10 +42,10 @@ export function Usage() {
 					<Choice label={t.account} options={accounts} value={account} set={setAccount} />
 				</Inline>
 				<p class="row">
-					<a class="button" href={`/-/operate/v1/usage.csv?${query}`} download="usage.csv">
+					<a class="button plain" href={`/-/operate/v1/usage.csv?${query}`} download="usage.csv">
 						{t.download('CSV')}
 					</a>
-					<a class="button" href={`/-/operate/v1/usage?${query}`} download="usage.json">
+					<a class="button plain" href={`/-/operate/v1/usage?${query}`} download="usage.json">
 						{t.download('JSON')}
 					</a>
 				</p>
@@ -89,7 +89,7 @@ function Report({ rows }: { rows: DailyUsage[] }) {
 					{ name: t.account, value: (all) => nameOf(all.at(-1)) },
 					column(t.vcpus, (all) => sum(all, 'vcpu_hours')),
 					column(t.memory, (all) => sum(all, 'memory_gib_hours')),
-					...stored.map((of) => column(t.peak(t.stored[of]), (all) => Math.max(...all.map((u) => u[of])), bytes)),
+					...stored.map((of) => column(t.stored[of], (all) => Math.max(...all.map((u) => u[of])), bytes)),
 				]}
 			/>
 		</>

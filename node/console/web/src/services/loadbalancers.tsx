@@ -47,7 +47,7 @@ const applicationCharts: MetricChart[] = [
 		title: t.requests,
 		stat: 'Sum',
 		lines: {
-			RequestCount: t.allRequests,
+			RequestCount: t.forwarded,
 			HTTPCode_Target_5XX_Count: t.targetErrors,
 			HTTPCode_ELB_5XX_Count: t.ownErrors,
 		},

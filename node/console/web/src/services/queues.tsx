@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { SqsMessage as Message, SqsListMessageMoveTasksResultEntry as Task } from '../api.gen';
-import { call, every } from '../lib/api';
+import { call, every, session } from '../lib/api';
 import { time } from '../lib/format';
 import { type Action, ActionButtons, destructive, form, harmless } from '../resource/action';
 import { type MetricChart, MetricCharts, single } from '../resource/charts';
@@ -20,6 +20,9 @@ type Queue = { QueueUrl: string; has: Record<string, string | undefined> };
 
 const lastPart = (text = '') => text.split(/[/:]/).at(-1) ?? '';
 const isFIFO = (q: Queue) => q.QueueUrl.endsWith('.fifo');
+
+// GetQueueUrl would answer with the console's own port.
+const urlOf = (q: Queue) => `${session.get()?.endpoint}/${session.get()?.account}/${q.QueueUrl}`;
 
 async function get(QueueUrl: string, signal: AbortSignal): Promise<Queue> {
 	const { Attributes } = await call('sqs/GetQueueAttributes', { QueueUrl, AttributeNames: ['All'] }, signal);
@@ -53,14 +56,11 @@ const charts: MetricChart[] = [
 	single(t.oldest, 'ApproximateAgeOfOldestMessage', 'Maximum'),
 ];
 
-export const queues: Kind<Queue, Queue & { url?: string }> = {
+export const queues: Kind<Queue> = {
 	path: 'queues',
 	text: t,
 	list,
-	get: async (QueueName, signal) => ({
-		...(await get(QueueName, signal)),
-		url: (await ifAllowed(call('sqs/GetQueueUrl', { QueueName }, signal)))?.QueueUrl,
-	}),
+	get,
 	poll: true,
 	id: (q) => q.QueueUrl,
 	arn: (q) => q.has.QueueArn,
@@ -81,11 +81,9 @@ export const queues: Kind<Queue, Queue & { url?: string }> = {
 	],
 	sections: (q) => (
 		<>
-			{q.url && (
-				<Card title={t.url}>
-					<Copied text={q.url} block />
-				</Card>
-			)}
+			<Card title={t.url}>
+				<Copied text={urlOf(q)} block />
+			</Card>
 			<Messages of={q} />
 			<MetricCharts namespace="AWS/SQS" dimension={{ Name: 'QueueName', Value: q.QueueUrl }} charts={charts} />
 			<Redrives of={q} />

@@ -1,6 +1,6 @@
 export const usage = {
 	title: 'Usage',
-	byAccount: 'Usage by account',
+	byAccount: 'Total hours and peak storage by account',
 	none: 'No usage was recorded in this period.',
 	from: 'First day (UTC)',
 	to: 'Last day (UTC)',
@@ -11,7 +11,6 @@ export const usage = {
 	memory: 'Memory GiB hours',
 	storage: 'Storage',
 	stored: { object_bytes: 'Objects', volume_bytes: 'Volumes', snapshot_bytes: 'Snapshots', other_bytes: 'Other' },
-	peak: (what: string) => `${what} (peak)`,
 };
 
 export const restore = {

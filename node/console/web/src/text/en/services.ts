@@ -87,7 +87,7 @@ export const elb = {
 	newFlows: 'New flows per minute',
 	onlyProxied: 'No metrics yet. Only traffic with TLS, Proxy Protocol or IPv6 is measured.',
 	requests: 'Requests per minute',
-	allRequests: 'all',
+	forwarded: 'forwarded',
 	targetErrors: 'target 5xx',
 	ownErrors: 'load balancer 5xx',
 	responseTime: 'Target response time',
