@@ -238,12 +238,12 @@ func TestAGuestReachesTheAPIAndIsKnownByItsVPC(t *testing.T) {
 			vpc = nic.VPC
 			return nil
 		}))
-		for _, port := range []string{"80", "443"} {
+		for _, port := range []string{"80", "443", "9999"} {
 			if status, body := x.get("GET", "http://169.254.169.252:"+port); status != 200 || body != string(vpc)+" "+g.Address {
 				t.Errorf("port %s: %d, %q", port, status, body)
 			}
 		}
-		for _, elsewhere := range []string{"169.254.169.252:9999", "169.254.169.254:443", "169.254.169.253:80"} {
+		for _, elsewhere := range []string{"169.254.169.252:8443", "169.254.169.254:9999", "169.254.169.254:443", "169.254.169.253:80"} {
 			if conn, err := x.dial("tcp4", elsewhere, time.Second); err == nil {
 				t.Errorf("something answers at %s", elsewhere)
 				conn.Close()
