@@ -78,7 +78,7 @@ func (l *failoverLab) createBalancer(t *testing.T) (remove func()) {
 		in.Subnets = append(in.Subnets, *s.SubnetId)
 	}
 	client := elb.New(elb.Options{
-		Region: rig.Region, BaseEndpoint: aws.String(l.host.Endpoint()), HTTPClient: wholeBodies{},
+		Region: rig.Region, BaseEndpoint: aws.String(l.host.Endpoint()), HTTPClient: rig.WholeBodies{},
 		Credentials: credentials.NewStaticCredentialsProvider(l.k.id, l.k.secret, ""),
 	})
 	balancers, err := client.CreateLoadBalancer(soon(t), in)

@@ -192,7 +192,7 @@ func noImages(t *testing.T, l *lab) {
 	must(t, err)
 	for _, file := range []string{text, empty, half, backed, filepath.Join(l.dir, "missing"), l.dir} {
 		out, err := hive(t, "image", "import", file, "--name", "none", "--hive-dir", l.Nodes[0].Dir)
-		refused(t, out, err, file)
+		refused(t, out, err, filepath.Base(file))
 	}
 	after, err := client.DescribeSnapshots(soon(t), &ec2.DescribeSnapshotsInput{OwnerIds: []string{"self"}})
 	must(t, err)

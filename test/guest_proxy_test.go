@@ -31,7 +31,7 @@ func proxySockets(t *testing.T, nodes ...*rig.Node) (all []string) {
 // are killed. The next daemons then change the listener's action for that same connection.
 func proxySurvivesDaemon(t *testing.T, l *lab) {
 	client := elb.New(elb.Options{
-		Region: rig.Region, BaseEndpoint: new(l.Nodes[0].Endpoint()), HTTPClient: wholeBodies{},
+		Region: rig.Region, BaseEndpoint: new(l.Nodes[0].Endpoint()), HTTPClient: rig.WholeBodies{},
 		Credentials: credentials.NewStaticCredentialsProvider(l.k.id, l.k.secret, ""),
 	})
 	balancer, group, listener := l.createALB(t, client)

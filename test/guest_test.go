@@ -8,8 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"image/jpeg"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -110,25 +108,9 @@ const (
 // ec2Client returns an SDK client for one node. It never retries.
 func ec2Client(n *rig.Node, k key) *ec2.Client {
 	return ec2.New(ec2.Options{
-		Region: rig.Region, BaseEndpoint: aws.String(n.Endpoint()), Retryer: aws.NopRetryer{}, HTTPClient: wholeBodies{},
+		Region: rig.Region, BaseEndpoint: aws.String(n.Endpoint()), Retryer: aws.NopRetryer{}, HTTPClient: rig.WholeBodies{},
 		Credentials: credentials.NewStaticCredentialsProvider(k.id, k.secret, ""),
 	})
-}
-
-// wholeBodies sends requests with their bodies in memory. The SDK closes a request's body as soon as the answer
-// begins. If net/http is still reading the body then, it closes the connection in the middle of the answer.
-type wholeBodies struct{}
-
-func (wholeBodies) Do(req *http.Request) (*http.Response, error) {
-	if req.Body != nil {
-		body, err := io.ReadAll(req.Body)
-		if err != nil {
-			return nil, err
-		}
-		req = req.Clone(req.Context())
-		req.Body = io.NopCloser(bytes.NewReader(body))
-	}
-	return http.DefaultClient.Do(req)
 }
 
 // via returns a client for node n, counted from 1.

@@ -45,7 +45,7 @@ type tenantWorld struct {
 // sdkClients returns one client for each service. They never retry.
 func sdkClients(n *rig.Node, k key) map[string]any {
 	cfg := aws.Config{
-		Region: rig.Region, BaseEndpoint: aws.String(n.Endpoint()), HTTPClient: wholeBodies{},
+		Region: rig.Region, BaseEndpoint: aws.String(n.Endpoint()), HTTPClient: rig.WholeBodies{},
 		Credentials: credentials.NewStaticCredentialsProvider(k.id, k.secret, ""),
 		Retryer:     func() aws.Retryer { return aws.NopRetryer{} },
 	}
@@ -63,7 +63,7 @@ func (withoutAccount) Do(req *http.Request) (*http.Response, error) {
 	req = req.Clone(req.Context())
 	req.Host = req.URL.Host
 	_, req.URL.Host, _ = strings.Cut(req.Host, ".")
-	return wholeBodies{}.Do(req)
+	return rig.WholeBodies{}.Do(req)
 }
 
 // callSDK calls a client's method with an input in decoded JSON. A stream is a string there.

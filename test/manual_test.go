@@ -14,7 +14,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"hive/node/admin"
 	"hive/test/rig"
@@ -162,46 +161,6 @@ func (r *reader) join(i int) {
 		"10.0.0.1", r.ips[0], "TOKEN", made[1], "node3", fmt.Sprint("node", i), "-2c", "-2"+string(rune('a'+(i-1)%3)), "/var/lib/hive", r.node(i)+" --bind "+r.ips[i-1])
 }
 
-var untilTime = regexp.MustCompile(`any point from .* to ([-0-9]+ [0-9:]+)`)
-
-// backup backs up a single node with one object, and restores it to a point in time in node4's directory.
-func (r *reader) backup() {
-	r.t.Helper()
-	place := []string{"/mnt/backups", r.dir + "/backups"}
-	r.run("hive backup key > backup.key")
-	r.run("hive backup schedule --every 1h --keep 24 --data --to /mnt/backups", place...)
-	waitFor(r.t, "a backup", func() error {
-		out, err := r.try("hive backup list")
-		if err == nil && strings.Count(out, "\n") < 2 {
-			err = fmt.Errorf("there is none: %s", out)
-		}
-		return err
-	})
-	must(r.t, os.WriteFile(r.dir+"/file", noise("file", 300_000), 0o600))
-	_, err := r.sh("hive aws s3 mb s3://kept && hive aws s3 cp file s3://kept/file")
-	must(r.t, err)
-	r.run("hive backup create")
-	at := time.Now().Add(3 * time.Second).UTC().Format(time.DateTime) // the page says why a restored state can be 2 seconds older
-	waitFor(r.t, "the changes to be saved", func() error {
-		r.run("hive backup create --log")
-		out, err := r.try("hive backup list")
-		if until := untilTime.FindStringSubmatch(out); err == nil && (until == nil || until[1] < at) {
-			err = fmt.Errorf("not until %s: %s", at, out)
-		}
-		return err
-	})
-	r.run("hive backup verify --key backup.key")
-	home := []string{"/var/lib/hive", r.node(4)}
-	r.run(`hive backup restore --from /mnt/backups --key backup.key --node box2 --hive-dir /var/lib/hive --to "2026-12-21 17:00:18"`,
-		slices.Concat(place, home, []string{"2026-12-21 17:00:18", at, "--node", "--bind " + r.ips[3] + " --node"})...)
-	r.run("hive backup fill --from /mnt/backups --key backup.key --hive-dir /var/lib/hive", slices.Concat(place, home)...)
-	_, err = r.sh("AWS_SHARED_CREDENTIALS_FILE=" + r.node(1) + "/credentials AWS_DEFAULT_REGION=ap-southeast-2 aws --endpoint-url http://" + r.ips[3] + ":9999 s3 cp s3://kept/file back && cmp file back")
-	must(r.t, err)
-	r.run("hive backup promote --hive-dir /var/lib/hive", "/var/lib/hive", r.node(4)+" --yes")
-	r.end(4)
-	r.run("hive backup schedule --every 1h --keep 24 --data --to /mnt/backups --take-over", place...)
-}
-
 // endpoint names the cluster. Its loopback network cannot have a floating address: see TestOneEndpoint for that.
 func (r *reader) endpoint() {
 	r.t.Helper()
@@ -341,6 +300,7 @@ func (r *reader) accounts() {
 	r.t.Helper()
 	id := accountNumber.FindString(r.run("hive account create research"))
 	r.run("hive account list")
+	r.run("hive usage")
 	r.run("hive account quota research vcpus=64 volume-gib=2048 buckets=default", "vcpus", "alarms=10 vcpus")
 	r.run("hive account quota research s3-bytes=2TiB snapshot-gib=4096")
 	r.rejected("hive s3 quota photos 500GiB", `bucket "photos" not found`)
@@ -437,6 +397,7 @@ func TestEveryCommandOfTheOperatorsPagesWorks(t *testing.T) {
 	r.certificates()
 	r.singleSignOn()
 	r.accounts()
+	r.alerts()
 	r.network()
 	r.backup()
 	for i := 2; i <= 4; i++ {

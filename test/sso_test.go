@@ -95,7 +95,9 @@ func TestSingleSignOnAdmitsOnlyMappedGroups(t *testing.T) {
 	op.run("sso map others Other --policy AdministratorAccess")
 	role := "arn:aws:iam::" + account + ":role/Admin"
 
-	client := sts.New(sts.Options{Region: rig.Region, BaseEndpoint: new(op.node.Endpoint()), Retryer: aws.NopRetryer{}})
+	client := sts.New(sts.Options{
+		Region: rig.Region, BaseEndpoint: new(op.node.Endpoint()), Retryer: aws.NopRetryer{}, HTTPClient: rig.WholeBodies{},
+	})
 	expect := func(want, token string) {
 		t.Helper()
 		out, err := client.AssumeRoleWithWebIdentity(soon(t), &sts.AssumeRoleWithWebIdentityInput{

@@ -30,7 +30,9 @@ func clientConfig(c *rig.Cluster, n *rig.Node) aws.Config {
 	return aws.Config{
 		Region: rig.Region, BaseEndpoint: aws.String(n.Endpoint()), Retryer: func() aws.Retryer { return aws.NopRetryer{} },
 		Credentials: credentials.NewStaticCredentialsProvider(c.AccessKey, c.Secret, ""),
-		HTTPClient:  &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 15 * time.Second},
+		HTTPClient: rig.WholeBodies{
+			Client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 15 * time.Second},
+		},
 	}
 }
 
@@ -40,7 +42,9 @@ func httpsConfig(c *rig.Cluster, n *rig.Node) (aws.Config, error) {
 	pem, err := os.ReadFile(filepath.Join(c.Nodes[0].Dir, "ca.pem"))
 	roots.AppendCertsFromPEM(pem)
 	cfg.BaseEndpoint = aws.String("https://" + n.IP + ":9999")
-	cfg.HTTPClient = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
+	cfg.HTTPClient = rig.WholeBodies{
+		Client: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}},
+	}
 	return cfg, err
 }
 
