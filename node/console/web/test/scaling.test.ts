@@ -15,6 +15,7 @@ await flow(async (v) => {
 		LaunchTemplateName: 'fleet',
 		LaunchTemplateData: { ImageId: Images?.[0]?.ImageId, InstanceType: 't3.nano' },
 	});
+	const { GroupId = '' } = await api(v, 'ec2/CreateSecurityGroup', { GroupName: 'closed', Description: 'No rules' });
 	let instance = '';
 
 	await step(v, 'a target group of IP addresses', async () => {
@@ -62,6 +63,7 @@ await flow(async (v) => {
 		const { LoadBalancers } = await api(v, 'elasticloadbalancing/CreateLoadBalancer', {
 			Name: 'site',
 			Scheme: 'internal',
+			SecurityGroups: [GroupId],
 			Subnets: Subnets?.map((s) => s.SubnetId ?? ''),
 		});
 		await api(v, 'elasticloadbalancing/CreateListener', {
@@ -143,7 +145,6 @@ await flow(async (v) => {
 		await shows(v, '4');
 	});
 	await step(v, 'target health', async () => {
-		const { GroupId = '' } = await api(v, 'ec2/CreateSecurityGroup', { GroupName: 'closed', Description: 'No rules' });
 		await api(v, 'ec2/ModifyInstanceAttribute', { InstanceId: instance, Groups: [GroupId] });
 		await open(v, '/load-balancers/front');
 		await act(v, 'Allow load balancer traffic');

@@ -117,6 +117,9 @@ async function databases(v: Visit) {
 	const storage = 'Storage (GiB)';
 	await act(v, 'Edit settings', { wrong: { [storage]: '10', 'Deletion protection': false }, right: { [storage]: '25' } });
 	await shows(v, '25');
+	// The default group would admit the instances of other flows.
+	const { GroupId = '' } = await api(v, 'ec2/CreateSecurityGroup', { GroupName: 'database', Description: 'No rules' });
+	await api(v, 'rds/ModifyDBInstance', { DBInstanceIdentifier: 'shop', VpcSecurityGroupIds: [GroupId] });
 	await reviewWithList(v, 'database', 'shop');
 	await act(v, 'Allow access from the VPC');
 	await gone(v, 'Allow access from the VPC');
