@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"hive/awsd/auth/principal"
+	"hive/awsd/protocol"
 	"hive/ec2"
 	"hive/fsm"
 )
@@ -62,7 +63,14 @@ func (j *job) launch(
 		state.VolumeTags[d.Attachment.Device] = userTags(fsm.TagsOf(saved, string(d.ID)))
 	}
 	in.ClientToken = new(string(disks[0].snapshot.ID))
-	return j.EC2.RunSaved(ctx, principal.RootOf(string(j.account), j.Region), in, state)
+	root := principal.RootOf(string(j.account), j.Region)
+	id, err := j.EC2.RunSaved(ctx, root, in, state)
+	if refusal, ok := errors.AsType[*protocol.Error](err); ok && refusal.Code == "InsufficientAddressCapacity" {
+		j.note("The instance has no public IP address, because none is free.")
+		in.NetworkInterfaces[0].AssociatePublicIpAddress = nil
+		return j.EC2.RunSaved(ctx, root, in, state)
+	}
+	return id, err
 }
 
 // firmware returns the instance with its UEFI variables and its TPM, which may unlock its disks.
