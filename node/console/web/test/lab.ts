@@ -269,6 +269,11 @@ export async function submit(v: Visit, action: string, { wrong, error, right, re
 	await enter(wrong && right);
 	const element = await form.elementHandle();
 	await form.locator(button).click();
+	// A form that loads in an effect keeps the first attempt's error for a frame.
+	await page.waitForFunction(
+		(f) => !f?.isConnected || f.querySelector('[aria-busy]') || !f.querySelector(':scope > [role=alert]'),
+		element,
+	);
 	await page.waitForFunction((f) => !f?.isConnected || !f.querySelector('[aria-busy]'), element, { timeout: 3 * patience });
 	const left = await element?.evaluate((f) => f.isConnected && f.querySelector(':scope > [role=alert]')?.textContent);
 	assert(!left, `the retry failed: ${left}`);
